@@ -4,20 +4,25 @@ info:
   version: "1"
   license: { name: ISC, url: https://spdx.org/licenses/ISC.html }
   description: |
-    What ppn can do, as HTTP and JSON on the node's UNIX socket:
+    This API provides the operations of `ppn` as HTTP and JSON on the node's UNIX socket:
 
         curl --unix-socket /run/ppn/ppn.sock http://localhost/v1/nodes
 
-    The Host header must be "localhost" or "ppn"; requests with Origin, Referer or Sec-Fetch-Site
-    are refused, so that no browser can be made to speak here. Bodies are strict: an unknown field is
-    an error that names it. Within one schema number fields are added, never renamed or removed.
+    The Host header must be "localhost" or "ppn". Requests with an Origin, Referer or Sec-Fetch-Site header are refused,
+    so that a browser cannot be tricked into calling the API. Request bodies are validated strictly: an unknown field
+    causes an error that names the field. Within a schema version, fields may be added, but are never renamed or
+    removed.
 
-    Streams are newline-delimited JSON (application/x-ndjson), flushed line by line. A stream has
-    begun with status 200 whatever comes; its last line tells: {"vm":...}, {"image":...} or
-    {"error":{"code","message"}}.
+    Streams are newline-delimited JSON (application/x-ndjson), flushed after each line. A stream always starts with
+    status 200, and the outcome is in its last line, which is {"vm":...}, {"image":...} or {"error":{"code","message"}}.
 
-    x-from says who may ask: "members" also takes the request from another node that forwards what a
-    person there asked; "local" only from this socket.
+    x-from specifies who may call a route. A "local" route accepts requests only from this socket. A "members" route
+    also accepts requests that another node forwards on behalf of a user.
+
+    A node, or member, is a machine in the pool. "This node" is the node that handles the request. Some routes and
+    fields use different terms from the manual: `copy` (replica), `takeover` (failover), `keepers` (voters), `in-step`
+    (in sync), `paper` (recovery phrase), `place` (backup destination), `proof` (restore test) and `rights`
+    (permissions).
 servers:
   - url: http://localhost
 paths:
@@ -25,10 +30,10 @@ paths:
     get:
       operationId: status
       x-from: local
-      summary: This node
+      summary: Returns the status of this node
       responses:
         "200":
-          description: Its state
+          description: The node's status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Status' }
@@ -37,10 +42,10 @@ paths:
     get:
       operationId: nodes
       x-from: local
-      summary: All nodes
+      summary: Lists all nodes
       responses:
         "200":
-          description: Members, this node included
+          description: The pool's members, including this node
           content:
             application/json:
               schema: { type: object, required: [schema, nodes], properties: { schema: { type: integer, enum: [1] }, nodes: { type: array, items: { $ref: '#/components/schemas/Node' } } } }
@@ -51,10 +56,10 @@ paths:
     get:
       operationId: node_path
       x-from: local
-      summary: Which path packets to a node take
+      summary: Returns the network path to a node
       responses:
         "200":
-          description: The path and its reason
+          description: The path, and the reason it was chosen
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Path' }
@@ -69,7 +74,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { reason: { type: string, maxLength: 160 }, dry_run: { type: boolean, description: "only say whether the admin key here may do it" } } }
+            schema: { type: object, properties: { reason: { type: string, maxLength: 160 }, dry_run: { type: boolean, description: Only check whether this node's admin key is allowed to remove the member } } }
       responses:
         "200":
           description: Done
@@ -83,14 +88,14 @@ paths:
     post:
       operationId: node_rights
       x-from: local
-      summary: Sets what a member may do (needs the admin key)
+      summary: Sets a member's permissions (needs the admin key)
       requestBody:
         content:
           application/json:
             schema: { type: object, required: [rights], properties: { rights: { $ref: '#/components/schemas/Rights' } } }
       responses:
         "200":
-          description: Set
+          description: The permissions have been set
           content:
             application/json:
               schema: { type: object, required: [schema, node], properties: { schema: { type: integer, enum: [1] }, node: { $ref: '#/components/schemas/Member' } } }
@@ -100,11 +105,11 @@ paths:
       - { $ref: '#/components/parameters/who' }
     post:
       operationId: node_drain
-      summary: Begins a task, on the node that is asked, that cordons a node and moves its VMs away
+      summary: Starts a task on this node that cordons the given node and moves its VMs elsewhere
       description: |
-        The VMs move one after another, the one with the most memory first. The result has the arrays "moved"
-        (id, name, to) and "left" (id, name, why). The task fails with `refused` if a VM is left. For a plan, ask
-        for a dry run of each VM's move. Needs the right `operate`.
+        The VMs are moved one at a time, starting with the VM that has the most memory. The result contains the arrays
+        "moved" (id, name, to) and "left" (id, name, why). The task fails with `refused` if any VM is left behind. To
+        preview the plan, request a dry run of each VM's move. Requires the `operate` permission.
       requestBody:
         content:
           application/json:
@@ -113,12 +118,12 @@ paths:
               required: [id]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                allow_restart: { type: boolean, description: any guest may be restarted if it cannot move live }
-                allow_rented: { type: boolean, description: any VM may go to a rented machine }
-                rented_vms: { type: array, items: { type: string }, description: ids of the VMs that may go to a rented machine }
-                allow_usb_loss: { type: boolean, description: any VM may leave its USB devices behind }
-                usb_loss_vms: { type: array, items: { type: string }, description: ids of the VMs that may leave their USB devices behind }
-                restart_vms: { type: array, items: { type: string }, description: ids of the VMs that may be restarted }
+                allow_restart: { type: boolean, description: Allow any guest to be restarted if it cannot be moved live }
+                allow_rented: { type: boolean, description: Allow any VM to move to a rented machine }
+                rented_vms: { type: array, items: { type: string }, description: IDs of the VMs that may move to a rented machine }
+                allow_usb_loss: { type: boolean, description: Allow any VM to leave its USB devices behind }
+                usb_loss_vms: { type: array, items: { type: string }, description: IDs of the VMs that may leave their USB devices behind }
+                restart_vms: { type: array, items: { type: string }, description: IDs of the VMs that may be restarted }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -127,11 +132,12 @@ paths:
       - { $ref: '#/components/parameters/who' }
     post:
       operationId: node_reboot
-      summary: Begins a task, on the node that is asked, that moves a node's VMs away, reboots it, and moves them back
+      summary: Starts a task on this node that moves the given node's VMs elsewhere, reboots it and moves them back
       description: |
-        VMs that run are moved if that works live, and not to a rented machine. If one stays that may not be shut
-        down, nothing reboots, the others return, and the task fails with `refused`. The result is that of a drain,
-        with "away" (id, name, why) for the VMs that did not return. Needs the right `operate`.
+        Running VMs are moved if a live move is possible, but never to a rented machine. If a VM cannot be moved and may
+        not be shut down, the node is not rebooted, the other VMs are moved back, and the task fails with `refused`. The
+        result is the same as for a drain, plus "away" (id, name, why), which lists the VMs that were not moved back.
+        Requires the `operate` permission.
       requestBody:
         content:
           application/json:
@@ -140,8 +146,8 @@ paths:
               required: [id]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                allow_shutdown: { type: boolean, description: any VM that does not move may be shut down }
-                shutdown_vms: { type: array, items: { type: string }, description: ids of the VMs that may be shut down }
+                allow_shutdown: { type: boolean, description: Allow any VM that is not moved to be shut down }
+                shutdown_vms: { type: array, items: { type: string }, description: IDs of the VMs that may be shut down }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -149,20 +155,20 @@ paths:
     post:
       operationId: host_reboot
       x-from: members
-      summary: Reboots this machine if `boot_id` is its present one; a step of the task above
-      description: Of other members, only those may ask that have the right `operate` and are not rented.
+      summary: Reboots this machine if `boot_id` matches its current boot (a step of the node_reboot task)
+      description: Another member may call this route only if it has the `operate` permission and is not rented.
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                boot_id: { type: string, description: without it the machine only checks that it could reboot }
+                boot_id: { type: string, description: "If omitted, the machine only checks that it could reboot" }
                 allow_shutdown: { type: boolean }
                 shutdown_vms: { type: array, items: { type: string } }
       responses:
         "200":
-          description: The machine as it is now
+          description: The machine's current state
           content:
             application/json:
               schema: { type: object, required: [schema, boot_id, cordoned], properties: { schema: { type: integer, enum: [1] }, boot_id: { type: string }, cordoned: { type: boolean } } }
@@ -171,10 +177,10 @@ paths:
     get:
       operationId: upgrade
       x-from: local
-      summary: The approved release of PPN OS, and how far each machine of PPN OS is
+      summary: Returns the approved PPN OS release and the upgrade progress of each PPN OS machine
       responses:
         "200":
-          description: As this node knows it
+          description: The current state, as known to this node
           content:
             application/json:
               schema:
@@ -182,23 +188,23 @@ paths:
                 required: [schema, nodes]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  approved: { type: object, properties: { release: { type: string, description: the first 48 digits of its SHA-256 }, unix_ms: { type: integer } } }
+                  approved: { type: object, properties: { release: { type: string, description: The first 48 digits of the release's SHA-256 }, unix_ms: { type: integer } } }
                   feed:
                     type: object
-                    description: only while the pool follows a feed
+                    description: Present only while the pool follows a release feed
                     required: [url, key, state, checking]
                     properties:
                       url: { type: string }
-                      key: { type: string, description: "the present one, after all announcements" }
+                      key: { type: string, description: "The feed's current key, after applying all announced key changes" }
                       state: { type: string, description: "none (no valid feed), unused (no machine runs PPN OS), current, downloading, ready, withdrawn or approved" }
-                      checking: { type: boolean, description: a check that somebody has asked for has not judged the feed yet }
-                      node: { type: string, description: who made the last check }
+                      checking: { type: boolean, description: "A check has been requested, but has not yet evaluated the feed" }
+                      node: { type: string, description: The node that ran the last check }
                       checked_unix_ms: { type: integer }
-                      downloaded_bytes: { type: integer, description: "while it is downloading, in steps of 4 %" }
-                      heard_unix_ms: { type: integer, description: when a good feed last came }
+                      downloaded_bytes: { type: integer, description: "Progress during a download, updated in steps of 4%" }
+                      heard_unix_ms: { type: integer, description: When a valid feed was last received }
                       sequence: { type: integer }
                       expires_unix_ms: { type: integer }
-                      error: { type: object, description: of the last check; feed.md has the codes, properties: { code: { type: string }, message: { type: string } } }
+                      error: { type: object, description: The error from the last check. The codes are listed in releases.md, properties: { code: { type: string }, message: { type: string } } }
                       release:
                         type: object
                         properties:
@@ -208,16 +214,16 @@ paths:
                           built_unix_ms: { type: integer }
                           packages_unix_ms: { type: integer }
                           notes: { type: string }
-                          compared_with: { type: string, description: "a machine that needs it; absent, like changes, if the packages of none are known" }
+                          compared_with: { type: string, description: A machine that needs this release. This field and `changes` are absent if the packages of all such machines are unknown }
                           changes: { type: array, items: { type: object, required: [name], properties: { name: { type: string }, from: { type: string }, to: { type: string } } } }
-                  stopped: { type: object, description: the failure after which no machine takes it, properties: { node: { type: string }, cause: { type: string } } }
+                  stopped: { type: object, description: The failure that stopped the release from being installed on further machines, properties: { node: { type: string }, cause: { type: string } } }
                   nodes:
                     type: array
                     items:
                       type: object
                       properties:
                         name: { type: string }
-                        release: { type: string, description: the first 16 digits of the SHA-256 of the one that it runs }
+                        release: { type: string, description: The first 16 digits of the SHA-256 of the release that the machine is running }
                         packages_unix_ms: { type: integer }
                         state: { type: string, description: "none, fetching, unapproved (on a sealed machine), writing, waiting, draining, rebooting, trial, returning, current, newer, problem, failed, stopped or unknown" }
                         text: { type: string }
@@ -225,17 +231,17 @@ paths:
     post:
       operationId: release_approve
       x-from: local
-      summary: Approves a release of PPN OS, also again after a rollback, or withdraws the approval (needs the admin key)
-      description: With authority (/v1/sealing), a whole SHA-256 or a withdrawal also counts for sealed machines.
+      summary: Approves a PPN OS release, reapproves it after a rollback, or withdraws the approval (needs the admin key)
+      description: If the caller has authority (see /v1/sealing), a withdrawal or an approval with the full SHA-256 also applies to sealed machines.
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                release: { type: string, description: "its SHA-256, or the first 48 digits" }
+                release: { type: string, description: "The release's SHA-256, in full or as the first 48 digits" }
                 withdraw: { type: boolean }
-                offered: { type: boolean, description: refuse with 409 unless the feed offers this whole SHA-256 now }
+                offered: { type: boolean, description: Fail with 409 unless the feed currently offers a release with this full SHA-256 }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -243,7 +249,7 @@ paths:
     post:
       operationId: feed_follow
       x-from: local
-      summary: Follows a feed of releases, and asks for a check (a new address or key needs the admin key)
+      summary: Follows a release feed and requests a check (a new address or key needs the admin key)
       requestBody:
         content:
           application/json:
@@ -251,15 +257,15 @@ paths:
               type: object
               required: [url, key]
               properties:
-                url: { type: string, description: feed.txt is appended after a slash }
-                key: { type: string, description: "a public key of minisign, or the text of its file" }
+                url: { type: string, description: "The base URL, to which PPN appends /feed.txt" }
+                key: { type: string, description: "A minisign public key, or the contents of its key file" }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: feed_unfollow
       x-from: local
-      summary: Follows no feed any more
+      summary: Stops following the release feed
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -267,7 +273,7 @@ paths:
     post:
       operationId: feed_check
       x-from: local
-      summary: Asks for a check of the feed, whose result GET /v1/upgrade will have
+      summary: Requests a check of the release feed. The result appears in GET /v1/upgrade
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -275,7 +281,7 @@ paths:
     put:
       operationId: release_put
       x-from: local
-      summary: Stores a release of PPN OS of at most 2 GiB whose parts match its manifest, in place of the last upload; it is used once it is approved
+      summary: Uploads a PPN OS release for use once approved, replacing the previous upload. The release must be at most 2 GiB, and its parts must match its manifest
       requestBody:
         content:
           application/octet-stream:
@@ -291,12 +297,12 @@ paths:
     get:
       operationId: host_upgrade
       x-from: members
-      summary: This machine's part in an upgrade, for the other members (src/upgrade/core/upgrade.h)
+      summary: Reports this machine's upgrade state to other members (see src/upgrade/core/upgrade.h)
       parameters:
-        - { name: wake, in: query, schema: { type: string }, description: "the asker has work to do, so this node is to ask the others too" }
+        - { name: wake, in: query, schema: { type: string }, description: "Indicates that the caller has work to do, so this node should also query the other members" }
       responses:
         "200":
-          description: What it has stored
+          description: The machine's stored upgrade state
           content:
             application/json:
               schema: { type: object, required: [schema, record], properties: { schema: { type: integer, enum: [1] }, record: { type: object }, state: { type: string }, text: { type: string }, approval: { type: integer }, file_bytes: { type: integer } } }
@@ -307,12 +313,12 @@ paths:
     get:
       operationId: node_journal
       x-from: members
-      summary: The last lines that ppn-node has logged there; another machine answers only an own one with `operate`
+      summary: Returns the latest ppn-node log lines from a machine. To query another machine, this node must have `operate` and not be rented
       parameters:
         - { name: lines, in: query, schema: { type: integer, minimum: 1, maximum: 5000, default: 200 } }
       responses:
         "200":
-          description: The oldest first, and at most 1 MiB
+          description: Up to 1 MiB of log lines, oldest first
           content:
             application/json:
               schema: { type: object, required: [schema, lines], properties: { schema: { type: integer, enum: [1] }, lines: { type: array, items: { type: string } } } }
@@ -323,10 +329,10 @@ paths:
     get:
       operationId: node_checks
       x-from: members
-      summary: What `ppn doctor` finds there; another machine answers only an own one with `operate`
+      summary: Returns the results of `ppn doctor` for a machine. To query another machine, this node must have `operate` and not be rented
       responses:
         "200":
-          description: The problems of that machine, and the checks that have passed
+          description: The machine's problems, and the checks that passed
           content:
             application/json:
               schema: { type: object, required: [schema, findings], properties: { schema: { type: integer, enum: [1] }, findings: { type: array, items: { $ref: '#/components/schemas/Finding' } } } }
@@ -337,7 +343,7 @@ paths:
     get:
       operationId: node_hardware
       x-from: members
-      summary: What `ppn doctor --hardware` finds there; another machine answers only an own one with `operate`
+      summary: Returns the results of `ppn doctor --hardware` for a machine. To query another machine, this node must have `operate` and not be rented
       responses:
         "200":
           description: A report without serial numbers, addresses, host names or keys
@@ -354,13 +360,13 @@ paths:
   /v1/figures:
     get:
       operationId: figures
-      summary: What all machines and VMs use now
+      summary: Returns the current resource usage of all machines and VMs
       description: |
-        A value that is not known is absent. Rates are means over `window_ms`: the time since the question before,
-        from a second to a minute. The answer takes at most half a second.
+        Unknown values are omitted. Rates are averaged over `window_ms`, which is the time since the previous request
+        and ranges from one second to one minute. The response takes at most half a second.
       responses:
         "200":
-          description: Both lists are in the order of names; the trash is left out
+          description: The machines and VMs, each sorted by name. VMs in the trash are omitted
           content:
             application/json:
               schema:
@@ -369,7 +375,7 @@ paths:
                 properties:
                   schema: { type: integer, enum: [1] }
                   time_unix_ms: { type: integer }
-                  seen_from: { type: string, description: the node that answers }
+                  seen_from: { type: string, description: The node that handled the request }
                   nodes:
                     type: array
                     items:
@@ -384,16 +390,16 @@ paths:
                             lid_closed: { type: boolean }
                             throttled: { type: boolean }
                             disk_health: { type: string, enum: [good, failing, unknown] }
-                            disk_note: { type: string, description: what the machine says of a failing disk }
+                            disk_note: { type: string, description: Details that the machine reports about a failing disk }
                             disk_nearly_full: { type: boolean }
                             updates:
                               type: object
-                              description: What apt would upgrade, by the lists that it has. Absent if that is not known
+                              description: The updates that apt would install, based on its current package lists. Absent if unknown
                               required: [pending, security, lists_unix_ms]
                               properties:
                                 pending: { type: integer }
-                                security: { type: integer, description: how many of them come from a source of security updates }
-                                lists_unix_ms: { type: integer, description: when the newest list was published }
+                                security: { type: integer, description: The number of pending updates that come from a security update source }
+                                lists_unix_ms: { type: integer, description: When the newest package list was published }
                   vms:
                     type: array
                     items:
@@ -408,7 +414,7 @@ paths:
     get:
       operationId: node_figures
       x-from: members
-      summary: The last day of a machine; that of another one needs the right `operate`
+      summary: Returns a machine's resource usage over the last day. Querying another machine requires the `operate` permission
       responses:
         "200": { $ref: '#/components/responses/Day' }
         default: { $ref: '#/components/responses/Failure' }
@@ -419,17 +425,17 @@ paths:
     get:
       operationId: vm_figures
       x-from: members
-      summary: The last day of a VM on its present node
+      summary: Returns a VM's resource usage on its current node over the last day
       responses:
         "200": { $ref: '#/components/responses/Day' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/metrics:
     get:
       operationId: metrics
-      summary: The figures of all machines and VMs for Prometheus
+      summary: Returns Prometheus metrics for all machines and VMs
       responses:
         "200":
-          description: The text format 0.0.4, with a description of each metric; see reference/monitoring.md
+          description: Prometheus text format 0.0.4, with a description of each metric. See reference/monitoring.md
           content:
             text/plain:
               schema: { type: string }
@@ -437,18 +443,18 @@ paths:
   /v1/encryption:
     get:
       operationId: encryption
-      summary: Whether the pool encrypts, which machine helps which, and which VMs wait for their key
+      summary: Returns the pool's encryption status, each machine's helpers, and the VMs that are waiting for their keys
       responses:
         "200":
-          description: As this node knows it
+          description: The current state, as known to this node
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: encryption_terms
-      summary: Sets the default for new VMs, or which machines may help
-      description: It takes the pool's key, so a helper must run, or this node must hold the paper. Refused on a rented machine.
+      summary: Sets whether new VMs are encrypted by default, or which machines may act as helpers
+      description: Requires the pool key, so either a helper must be running or the recovery phrase must be loaded on this node. Refused on a rented machine.
       requestBody:
         content:
           application/json:
@@ -456,29 +462,29 @@ paths:
               type: object
               properties:
                 default: { type: boolean }
-                helpers: { type: array, maxItems: 8, items: { type: string }, description: "names of nodes; empty: any other member" }
+                helpers: { type: array, maxItems: 8, items: { type: string }, description: Node names. An empty list allows any other member }
       responses:
         "200":
-          description: The state after it
+          description: The updated encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/encryption/key:
     parameters:
-      - { name: default, in: query, required: true, schema: { type: integer, enum: [0, 1] }, description: whether new VMs are encrypted }
+      - { name: default, in: query, required: true, schema: { type: integer, enum: [0, 1] }, description: Whether new VMs are encrypted }
     put:
       operationId: encryption_key
-      summary: Gives the pool its key. Use `ppn encryption on`, which first checks the paper
-      description: Refused through the page, and on a rented machine. Fails with `exists` if the pool has another key.
+      summary: Sets the pool key. Use `ppn encryption on`, which verifies the recovery phrase first
+      description: Not available through the web UI or on a rented machine. Fails with `exists` if the pool already has a different key.
       requestBody:
-        description: The 32 bytes that ppn derives from the words on the paper
+        description: The 32 bytes that ppn derives from the recovery phrase
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: The state after it
+          description: The updated encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -486,16 +492,16 @@ paths:
   /v1/encryption/paper:
     put:
       operationId: encryption_paper
-      summary: Lets this node hold the key of a paper for 30 minutes, also that of another pool
-      description: Refused through the page, and on a rented machine.
+      summary: Loads the key of a recovery phrase on this node for 30 minutes. The phrase may belong to another pool
+      description: Not available through the web UI or on a rented machine.
       requestBody:
-        description: The 32 bytes that ppn derives from the words on the paper
+        description: The 32 bytes that ppn derives from the recovery phrase
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: The state after it, with `own_paper`
+          description: The updated encryption status, including `own_paper`
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -504,16 +510,16 @@ paths:
     put:
       operationId: seal_machine
       x-from: local
-      summary: Seals this machine of PPN OS as it has booted, and approves the release that it runs
-      description: Refused through the page, and on a rented machine.
+      summary: Seals this PPN OS machine in its current boot state, and approves the release that it is running
+      description: Not available through the web UI or on a rented machine.
       requestBody:
-        description: The pool key and the sealing key, 64 bytes, which ppn derives from the words on the paper
+        description: The pool key and the sealing key (64 bytes in total), which ppn derives from the recovery phrase
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: The state after it
+          description: The updated encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -522,14 +528,15 @@ paths:
     get:
       operationId: sealing
       x-from: local
-      summary: Which machines are sealed, and which releases and devices they trust
+      summary: Lists the sealed machines, and the releases and devices that they trust
       description: >-
-        Only the answer of a sealed machine can be relied on. The other routes below /v1/sealing need authority: they are
-        for the screen of a sealed machine, and for a trusted device. So are the routes that could open a sealed VM, or use the
-        keys of a sealed machine. Others get `unauthorized`.
+        Only a response from a sealed machine can be trusted. The other routes under /v1/sealing require authority,
+        which means that the request must come from a sealed machine's screen or from a trusted device. The same applies
+        to routes that could give access to a sealed VM or use a sealed machine's keys. Other callers receive
+        `unauthorized`.
       responses:
         "200":
-          description: As this node knows it
+          description: The current state, as known to this node
           content:
             application/json:
               schema:
@@ -537,29 +544,29 @@ paths:
                 required: [schema, "on", self_sealed, authority, machines, releases, devices]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  "on": { type: boolean, description: the owner has sealed a machine }
+                  "on": { type: boolean, description: The owner has sealed a machine }
                   self_sealed: { type: boolean }
-                  authority: { type: boolean, description: the caller has it }
+                  authority: { type: boolean, description: Whether the caller has authority }
                   machines:
                     type: array
-                    description: all members, and in the state `gone` the sealed machines that are none any more
-                    items: { type: object, properties: { name: { type: string }, id: { type: string }, pinned: { type: boolean, description: the owner has sealed it }, state: { type: string }, cause: { type: string }, fix: { type: string }, release: { type: string, description: "the SHA-256 of the approved release that its TPM shows, if any" } } }
+                    description: All members, plus sealed machines that are no longer members, which have the state `gone`
+                    items: { type: object, properties: { name: { type: string }, id: { type: string }, pinned: { type: boolean, description: Whether the owner has sealed this machine }, state: { type: string }, cause: { type: string }, fix: { type: string }, release: { type: string, description: "The SHA-256 of the approved release that the machine's TPM reports, if any" } } }
                   releases: { type: array, items: { type: object, properties: { sha256: { type: string }, nodes: { type: array, items: { type: string } } } } }
-                  devices: { type: array, items: { type: object, properties: { id: { type: string }, name: { type: string }, live: { type: boolean, description: it is in force in the log } } } }
+                  devices: { type: array, items: { type: object, properties: { id: { type: string }, name: { type: string }, live: { type: boolean, description: Whether the device's entry in the admission log is in effect } } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/sealing/machines/{machine}:
     parameters:
-      - { name: machine, in: path, required: true, schema: { type: string }, description: "Its name or its whole id" }
+      - { name: machine, in: path, required: true, schema: { type: string }, description: The machine's name or full ID }
     delete:
       operationId: sealing_remove
       x-from: local
-      summary: Ends the seal of another machine, which then forgets the keys of sealed VMs
+      summary: Unseals another machine, which then discards the keys of sealed VMs
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/sealing/machines/{machine}/accept:
     parameters:
-      - { name: machine, in: path, required: true, schema: { type: string }, description: "Its name or its whole id" }
+      - { name: machine, in: path, required: true, schema: { type: string }, description: The machine's name or full ID }
     post:
       operationId: sealing_accept
       x-from: local
@@ -569,70 +576,72 @@ paths:
         default: { $ref: '#/components/responses/Failure' }
   /v1/sealing/machines/{machine}/keys:
     parameters:
-      - { name: machine, in: path, required: true, schema: { type: string }, description: "Its name or its whole id" }
+      - { name: machine, in: path, required: true, schema: { type: string }, description: The machine's name or full ID }
     post:
       operationId: sealing_new_key
       x-from: members
-      summary: Tells the machine where a new device's tunnel will end that its key was made on a sealed machine
-      description: "`ppn device add` calls it. The machine remembers the last 16 keys until its daemon ends."
+      summary: Notifies the machine that will terminate a new device's tunnel that the device's key was generated on a sealed machine
+      description: Called by `ppn device add`. The machine remembers the last 16 keys until its daemon exits.
       requestBody:
         content:
           application/json:
-            schema: { type: object, required: [key], properties: { key: { type: string, description: the public WireGuard key in hex } } }
+            schema: { type: object, required: [key], properties: { key: { type: string, description: The public WireGuard key in hex } } }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/sealing/releases/{sha256}:
     parameters:
-      - { name: sha256, in: path, required: true, schema: { type: string }, description: "Of its file, or the first 48 digits" }
+      - { name: sha256, in: path, required: true, schema: { type: string }, description: "The SHA-256 of the release file, in full or as the first 48 digits" }
     post:
       operationId: sealing_approve
       x-from: local
-      summary: Lets sealed machines take the release of /v1/upgrade, and drops those that none of them needs
+      summary: Allows sealed machines to install the release shown by /v1/upgrade, and drops releases that no sealed machine needs
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: sealing_withdraw
       x-from: local
-      summary: Withdraws a release, so that a machine that runs it is not sealed
+      summary: Withdraws a release, so that machines running it no longer count as sealed
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/sealing/devices/{device}:
     parameters:
-      - { name: device, in: path, required: true, schema: { type: string }, description: "Its name" }
+      - { name: device, in: path, required: true, schema: { type: string }, description: The device's name }
     post:
       operationId: sealing_trust
       x-from: members
-      summary: Trusts a device of the owner whose key was made, and whose tunnel ends, on a sealed machine
+      summary: Trusts an owner device. Its key must have been generated on a sealed machine, and its tunnel must end on a sealed machine
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: sealing_distrust
       x-from: local
-      summary: Ends the trust in a device, and closes its consoles of sealed VMs
+      summary: Stops trusting a device, and closes its console sessions on sealed VMs
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/encryption/new-key:
     put:
       operationId: encryption_new_key
-      summary: Replaces the pool key, and before it the sealing key if there is one. Use `ppn encryption rotate`
+      summary: Replaces the sealing key, if there is one, and then the pool key. Use `ppn encryption rotate`
       description: >
-        Refused through the page, and for the reason in `rotate_refusal`. After an error the new paper may be in force for one
-        key; the same new paper, given as the present one too, then finishes it.
+        Refused through the web UI, and whenever `rotate_refusal` gives a reason. After an error, the new recovery
+        phrase may already be in effect for one of the keys. To finish the rotation, repeat the request with that phrase
+        as both the new and the current phrase.
       requestBody:
         description: >
-          The pool key and the sealing key of the new paper, 32 bytes each; the second may be zeros in a pool without one.
-          With `rotate_needs_paper`, those of the present paper follow.
+          The pool key and the sealing key derived from the new recovery phrase, 32 bytes each. The sealing key may be
+          all zeros if the pool does not have one. If `rotate_needs_paper` is true, append the two keys derived from the
+          current phrase.
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: The state after it
+          description: The updated encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -643,11 +652,11 @@ paths:
     post:
       operationId: node_new_paper
       x-from: members
-      summary: Lets that machine's screen make one new paper without the present one, within 10 minutes
-      description: A sealed machine takes this only with the authority of a trusted device. A restart of its daemon ends it.
+      summary: Allows one new recovery phrase to be created on the machine's screen within 10 minutes, without entering the current phrase
+      description: A sealed machine accepts this request only with the authority of a trusted device. Restarting the machine's daemon cancels the permission.
       responses:
         "200":
-          description: The state of that machine
+          description: The machine's encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -657,11 +666,11 @@ paths:
       - { $ref: '#/components/parameters/who' }
     post:
       operationId: node_unlock
-      summary: Says that another node is at home on the network where it is now, so that it gets keys again
-      description: Refused for devices, on a rented machine, and on one that is away itself.
+      summary: Marks another node's current network as its home network, so that the node receives keys again
+      description: Not available to devices, on a rented machine, or on a machine that is itself away from its home network.
       responses:
         "200":
-          description: The state after it
+          description: The updated encryption status
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
@@ -672,12 +681,12 @@ paths:
     post:
       operationId: state_key_agree
       x-from: local
-      summary: Gives a machine whose disk is locked its key
-      description: The alarm `disk-locked` shows the request. Refused on a machine that is rented or may not operate. For a sealed machine it takes the screen or a trusted device of another sealed one, and also accepts changed firmware.
+      summary: Releases the disk key to a machine whose disk is locked
+      description: The `disk-locked` alarm shows the machine's request. Refused on a machine that is rented or does not have the `operate` permission. Unlocking a sealed machine requires the screen or a trusted device of another sealed machine, and also accepts any firmware changes.
       requestBody:
         content:
           application/json:
-            schema: { type: object, required: [words], properties: { words: { type: string, description: the six words on its screen } } }
+            schema: { type: object, required: [words], properties: { words: { type: string, description: The six words shown on the locked machine's screen } } }
       responses:
         "200":
           description: Done
@@ -688,7 +697,7 @@ paths:
     delete:
       operationId: state_key_refuse
       x-from: local
-      summary: Refuses the waiting requests of a machine whose disk is locked
+      summary: Rejects the pending requests from a machine whose disk is locked
       responses:
         "200":
           description: Done
@@ -700,15 +709,15 @@ paths:
     post:
       operationId: state_key_wrap
       x-from: local
-      summary: Wraps the key of this machine's disk for the paper and for other members
-      description: It fails with `conflict` if neither could open the key now.
+      summary: Wraps this machine's disk key so that the recovery phrase or other members can unlock it
+      description: Fails with `conflict` if neither the recovery phrase nor another member could currently unwrap the key.
       requestBody:
         content:
           application/json:
             schema: { type: object, required: [key], properties: { key: { type: string, description: 64 hex digits } } }
       responses:
         "200":
-          description: What `ppn state-key paper` and `ppn state-key ask` read. It holds no secret
+          description: The object that `ppn state-key paper` and `ppn state-key ask` read. It contains no secrets
           content:
             application/json:
               schema:
@@ -716,8 +725,8 @@ paths:
                 required: [schema, for, name, pool, papers, endpoints]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  for: { type: string, description: it changes when the object should be stored again }
-                  prefix: { type: string, description: "on a sealed machine, the hex digits with which the key should begin" }
+                  for: { type: string, description: Changes whenever the object should be stored again }
+                  prefix: { type: string, description: "On a sealed machine, the hex digits with which the key should begin" }
                   name: { type: string }
                   pool: { type: string }
                   papers: { type: array, items: { type: string } }
@@ -727,14 +736,14 @@ paths:
     post:
       operationId: state_key_request
       x-from: members
-      summary: Passes on the request of a machine whose disk is locked
+      summary: Forwards a key request from a machine whose disk is locked
       requestBody:
         content:
           application/json:
             schema: { type: object, required: [asker, pool], properties: { asker: { type: string }, pool: { type: string } } }
       responses:
         "200":
-          description: What the owner has decided so far
+          description: The owner's decision, if any
           content:
             application/json:
               schema:
@@ -743,13 +752,13 @@ paths:
                 properties:
                   schema: { type: integer, enum: [1] }
                   refused: { type: boolean }
-                  box: { type: string, description: "the key, sealed to the asker" }
+                  box: { type: string, description: "The key, encrypted for the requesting machine (`asker`)" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/recovery-keys:
     post:
       operationId: recovery_key
       x-from: members
-      summary: Tells the pool the public half of a recovery key. One that the log does not name is ignored
+      summary: Shares the public half of a recovery key with the pool. Keys that are not in the admission log are ignored
       requestBody:
         content:
           application/json:
@@ -764,10 +773,10 @@ paths:
   /v1/what-if:
     get:
       operationId: what_if
-      summary: Whether the pool can lose any one machine
+      summary: Checks whether the pool can survive the loss of any one machine
       responses:
         "200":
-          description: The most urgent sentence, and one for each machine that cannot be lost
+          description: The most urgent message, and a message for each machine whose loss would cause a problem
           content:
             application/json:
               schema:
@@ -778,12 +787,12 @@ paths:
                   safe: { type: boolean }
                   sentence: { type: string }
                   fix: { type: string }
-                  code: { type: string, description: "safe; unknown; silent: a machine with VMs is down; or the code of the effect" }
+                  code: { type: string, description: "`safe`, `unknown`, `silent` (a machine with VMs is down), or the code of the effect" }
                   cause_code: { type: string }
                   next: { $ref: '#/components/schemas/Step' }
                   other: { $ref: '#/components/schemas/Step' }
-                  node: { type: string, description: that the sentence is about }
-                  unknown: { type: string, description: why this node cannot tell }
+                  node: { type: string, description: The node that `sentence` refers to }
+                  unknown: { type: string, description: Why this node cannot determine the result }
                   effect: { $ref: '#/components/schemas/Effect' }
                   nodes:
                     type: array
@@ -794,7 +803,7 @@ paths:
                         node: { type: string }
                         safe: { type: boolean }
                         power_cut: { $ref: '#/components/schemas/PowerCut' }
-                        needs_paper: { type: boolean, description: "without it, some encrypted VM opens only with the paper" }
+                        needs_paper: { type: boolean, description: "Without this machine, at least one encrypted VM could be unlocked only with the recovery phrase" }
                         sentence: { type: string }
                         effect: { $ref: '#/components/schemas/Effect' }
                         code: { type: string }
@@ -808,10 +817,10 @@ paths:
       - { $ref: '#/components/parameters/who' }
     get:
       operationId: what_if_node
-      summary: What would happen if this machine died now
+      summary: Predicts what would happen if the given machine failed now
       responses:
         "200":
-          description: With `blocks`, an entry is a reason why the machine cannot be lost
+          description: The consequences. Each entry with `blocks` set is a reason why the pool could not survive the loss
           content:
             application/json:
               schema:
@@ -821,11 +830,11 @@ paths:
                   schema: { type: integer, enum: [1] }
                   node: { type: string }
                   safe: { type: boolean }
-                  unknown: { type: string, description: why the lists may be incomplete }
+                  unknown: { type: string, description: Why the lists may be incomplete }
                   power_cut: { $ref: '#/components/schemas/PowerCut' }
                   vms:
                     type: array
-                    description: its own, and those of a machine that is down whose copy it has
+                    description: The machine's own VMs, plus VMs whose replica it stores and whose own machine is down
                     items:
                       type: object
                       required: [id, name, fate, node, blocks, text, fix]
@@ -833,16 +842,16 @@ paths:
                         id: { type: string }
                         name: { type: string }
                         fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost, no-lan] }
-                        code: { type: string, description: the same as fate }
-                        values: { type: object, description: "those of vm, holder, count and usb_devices (how many it would start without) that apply" }
-                        plain_text: { type: string, description: the text without its commands }
-                        cause_code: { type: string, description: "first-copy: it is on its way, and nobody has to act" }
+                        code: { type: string, description: The same as `fate` }
+                        values: { type: object, description: "Whichever apply of `vm`, `holder`, `count` and `usb_devices` (the number of devices that the VM would start without)" }
+                        plain_text: { type: string, description: "The same as `text`, without the commands" }
+                        cause_code: { type: string, description: "`first-copy` means that the initial transfer is in progress and no action is needed" }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
-                        needs_paper: { type: boolean, description: "it is encrypted, and no helper would be left" }
-                        node: { type: string, description: "where its copy is; empty: nowhere" }
-                        data_age_ms: { type: integer, description: of the copy or the backup }
-                        in_step: { type: boolean, description: "its copy is in step, and has a witness" }
+                        needs_paper: { type: boolean, description: "The VM is encrypted, and no helper would remain" }
+                        node: { type: string, description: "The replica's machine, or empty if there is no replica" }
+                        data_age_ms: { type: integer, description: The age of the replica or backup }
+                        in_step: { type: boolean, description: The replica is in sync and has a witness }
                         blocks: { type: boolean }
                         text: { type: string }
                         fix: { type: string }
@@ -853,9 +862,9 @@ paths:
                       required: [kind, blocks, text, fix]
                       properties:
                         kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn] }
-                        code: { type: string, description: the same as kind }
-                        values: { type: object, description: "those of vm, holder and count that apply" }
-                        plain_text: { type: string, description: the text without its commands }
+                        code: { type: string, description: The same as `kind` }
+                        values: { type: object, description: "Whichever apply of `vm`, `holder` and `count`" }
+                        plain_text: { type: string, description: "The same as `text`, without the commands" }
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
@@ -869,12 +878,12 @@ paths:
       - { $ref: '#/components/parameters/who' }
     post:
       operationId: node_takeover
-      summary: Starts the VMs of a dead machine from their copies
+      summary: Starts a failed machine's VMs from their replicas (failover)
       description: |
-        Makes a plan, and without "dry_run" begins a task for each VM that has no problem, on the node that has its copy.
-        The machine may have been revoked. Fails with `conflict` while any member reaches it, and with `busy` until it is
-        certain that none does. The node that is asked needs the right `operate`, and must not be rented. Repeating the
-        request takes no VM twice.
+        Creates a plan. Unless "dry_run" is set, each VM that has no problem then gets a task on its replica's machine.
+        The failed machine may already have been revoked. Fails with `conflict` while any member can reach that machine,
+        and with `busy` until it is certain that no member can. This node must have the `operate` permission and must
+        not be rented. Repeating the request never fails a VM over twice.
       requestBody:
         content:
           application/json:
@@ -882,8 +891,8 @@ paths:
               type: object
               properties:
                 dry_run: { type: boolean }
-                stopped: { type: boolean, description: start none of them }
-                vms: { type: array, items: { type: string }, description: 'only these, by name or id; "VM@NODE" means the copy on that node' }
+                stopped: { type: boolean, description: Leave all the VMs stopped }
+                vms: { type: array, items: { type: string }, description: 'Fail over only these VMs, given by name or ID. "VM@NODE" selects the replica on that node' }
       responses:
         "200":
           description: The plan
@@ -897,7 +906,7 @@ paths:
                   node: { type: string }
                   node_id: { type: string }
                   dry_run: { type: boolean }
-                  silent: { type: array, items: { type: string }, description: members that did not answer }
+                  silent: { type: array, items: { type: string }, description: Members that did not answer }
                   vms:
                     type: array
                     items:
@@ -906,36 +915,36 @@ paths:
                       properties:
                         id: { type: string }
                         name: { type: string }
-                        problem: { type: string, description: why it cannot come back; empty if it can }
+                        problem: { type: string, description: "Why the VM cannot be recovered, or empty if it can" }
                         fix: { type: string }
                         warning: { type: string }
                         problem_advice: { $ref: '#/components/schemas/Advice' }
-                        code: { type: string, description: "ready, or the problem: no-copy, only-backup, copy-away, no-copy-there, other-key, no-machine, copy-unusable, no-room, not-begun" }
+                        code: { type: string, description: "`ready`, or one of the problem codes no-copy, only-backup, copy-away, no-copy-there, other-key, no-machine, copy-unusable, no-room and not-begun" }
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
-                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan, replay-failed" }
-                        lost: { type: array, items: { type: string }, description: "settings that the copy lacks, for people" }
-                        node: { type: string, description: that has the copy }
+                        warnings: { type: array, items: { type: object }, description: "Each warning has `text`, an optional `next`, and a `code`: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan or replay-failed" }
+                        lost: { type: array, items: { type: string }, description: A human-readable list of the settings that are missing from the replica }
+                        node: { type: string, description: The replica's machine }
                         encrypted: { type: boolean }
-                        needs_paper: { type: boolean, description: "it will start only after ppn unlock --paper" }
-                        onward: { type: string, description: "node must not run this VM: when the task has ended, move the VM to this machine" }
+                        needs_paper: { type: boolean, description: The VM will start only after `ppn unlock --paper` }
+                        onward: { type: string, description: "Set if `node` must not run this VM. When the task has finished, move the VM to the machine named here" }
                         node_id: { type: string }
                         rented: { type: boolean }
-                        data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
-                        in_step: { type: boolean, description: "it is certain that the copy has every flushed write. The task's result has this and the next three too" }
-                        certain_unix_ms: { type: integer, description: "the copy has all that was flushed before this; absent if its machine is older" }
-                        verdict: { type: string, description: "with synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted, encrypted-windows or replay-failed" }
-                        replay_failure: { type: string, description: why its write log could not be replayed }
-                        note: { type: string, description: the verdict in words }
+                        data_age_ms: { type: integer, description: "The age of the replica, which contains everything that the guest wrote before that point" }
+                        in_step: { type: boolean, description: The replica is confirmed to contain every flushed write. This field and the next three also appear in the task's result }
+                        certain_unix_ms: { type: integer, description: The replica contains everything that was flushed before this time. Absent if its machine runs an older version }
+                        verdict: { type: string, description: "With synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted, encrypted-windows or replay-failed" }
+                        replay_failure: { type: string, description: Why the replica's write log could not be replayed }
+                        note: { type: string, description: A human-readable explanation of `verdict` }
                         start: { type: boolean }
-                        unconfirmed_task: { type: string, description: the id of a task that may have begun although its node did not answer in time }
+                        unconfirmed_task: { type: string, description: "The ID of a task that may have started, although its node did not respond in time" }
                         task: { $ref: '#/components/schemas/Task' }
         default: { $ref: '#/components/responses/Failure' }
     get:
       operationId: node_takeover_report
       x-from: members
-      summary: For members; what this node hears of that machine, and the copies of its VMs here
+      summary: Reports any signs of life from the given machine, and the replicas of its VMs on this node (used between members)
       responses:
         "200":
           description: The report
@@ -953,7 +962,7 @@ paths:
     post:
       operationId: takeover_order
       x-from: members
-      summary: For members; begins the takeover of one VM that the asker has signed
+      summary: Starts the failover of one VM from an order signed by the caller (used between members)
       requestBody:
         content:
           application/json:
@@ -967,20 +976,20 @@ paths:
     get:
       operationId: node_notes
       x-from: local
-      summary: People's notes on a machine, also while it is down
-      description: A node that is rented, or lacks the right `operate`, answers `unauthorized`.
+      summary: Returns users' notes about a machine, even while it is down
+      description: Fails with `unauthorized` on a node that is rented or does not have the `operate` permission.
       responses:
         "200": { $ref: '#/components/responses/Notes' }
         default: { $ref: '#/components/responses/Failure' }
     put:
       operationId: node_notes_set
       x-from: local
-      summary: Replaces the notes on a machine
+      summary: Replaces the notes about a machine
       requestBody:
         required: true
         content:
           application/json:
-            schema: { type: object, required: [notes], properties: { notes: { type: string, description: "Plain text of at most 8192 bytes; empty: none" } } }
+            schema: { type: object, required: [notes], properties: { notes: { type: string, description: Plain text of at most 8192 bytes. An empty string clears the notes } } }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1004,7 +1013,7 @@ paths:
     post:
       operationId: node_uncordon
       x-from: members
-      summary: Lets a node take new VMs again
+      summary: Allows a node to accept new VMs again
       responses:
         "200":
           description: Done
@@ -1018,11 +1027,11 @@ paths:
     post:
       operationId: wake
       x-from: local
-      summary: Has the members in a machine's LAN send it a wake-on-LAN packet
-      description: Refused on a machine that is rented or may not operate, if the MAC address is unknown, and if no member is in that LAN.
+      summary: Asks the members on a machine's LAN to send it a wake-on-LAN packet
+      description: Refused if this node is rented or does not have the `operate` permission, if the MAC address is unknown, or if no member is on that LAN.
       responses:
         "200":
-          description: The packet is sent, or the machine is up. Nothing says whether it wakes
+          description: The packet was sent, or the machine is already up. The response does not confirm that the machine woke up
           content:
             application/json:
               schema:
@@ -1032,7 +1041,7 @@ paths:
                   schema: { type: integer, enum: [1] }
                   node: { type: string }
                   up: { type: boolean }
-                  armed: { type: boolean, description: PPN had armed wake-on-LAN there }
+                  armed: { type: boolean, description: PPN had enabled wake-on-LAN on the machine }
                   sent_by: { type: array, items: { type: string } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/wake-packet:
@@ -1041,10 +1050,10 @@ paths:
     post:
       operationId: wake_packet
       x-from: members
-      summary: Sends that packet from this machine only, for a member that may operate and is not rented
+      summary: Sends a wake-on-LAN packet from this machine only. The calling member must have `operate` and not be rented
       responses:
         "200":
-          description: Whether this machine is in that LAN, and has sent it
+          description: Whether this machine is on the target's LAN and sent the packet
           content:
             application/json:
               schema: { type: object, required: [schema, sent], properties: { schema: { type: integer, enum: [1] }, sent: { type: boolean } } }
@@ -1053,10 +1062,10 @@ paths:
     get:
       operationId: vms
       x-from: local
-      summary: All VMs
+      summary: Lists all VMs
       responses:
         "200":
-          description: VMs of all nodes
+          description: The VMs on all nodes
           content:
             application/json:
               schema: { type: object, required: [schema, vms], properties: { schema: { type: integer, enum: [1] }, vms: { type: array, items: { $ref: '#/components/schemas/Vm' } } } }
@@ -1064,14 +1073,14 @@ paths:
     post:
       operationId: run
       x-from: local
-      summary: Makes a VM
+      summary: Creates a VM
       requestBody:
         content:
           application/json:
             schema: { allOf: [{ $ref: '#/components/schemas/Run' }, { required: [id] }] }
       responses:
         "200":
-          description: Progress lines, then vm or error
+          description: Progress lines, followed by `vm` or `error`
           content:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Line' }
@@ -1082,10 +1091,10 @@ paths:
     delete:
       operationId: vm_remove
       x-from: members
-      summary: Shuts the VM down if it runs, and puts it and its disk into the trash
+      summary: Shuts the VM down if it is running, and moves it and its disk to the trash
       responses:
         "200":
-          description: Removed; or, after 15 s, still `stopping` and removed when it is off. A node without the feature graceful-remove cuts its power at once
+          description: The VM has been removed, or is still `stopping` after 15 s and will be removed once it is off. A node without the `graceful-remove` feature powers the VM off immediately
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -1096,7 +1105,7 @@ paths:
     post:
       operationId: vm_lost
       x-from: local
-      summary: Its machine is gone; the name is free, and the VM stays off if that machine comes back
+      summary: Marks a VM as lost because its machine is gone. This frees the name, and the VM stays off if the machine returns
       responses:
         "200":
           description: Done
@@ -1110,7 +1119,7 @@ paths:
     post:
       operationId: vm_stop
       x-from: members
-      summary: Asks the guest to shut down; kills it after the grace period, or at once if it is still in its firmware
+      summary: Asks the guest to shut down, and kills it after the grace period, or immediately if it is still in its firmware
       requestBody:
         content:
           application/json:
@@ -1128,7 +1137,7 @@ paths:
     post:
       operationId: vm_kill
       x-from: members
-      summary: Ends it at once
+      summary: Powers the VM off immediately
       responses:
         "200":
           description: The VM
@@ -1142,8 +1151,8 @@ paths:
     post:
       operationId: vm_thaw
       x-from: members
-      summary: Runs a frozen VM without its keepers
-      description: The caller vouches that the VM was not started elsewhere. It also lets go of flushes that wait for a keeper; copy_warning then has the risk. A VM that does not wait for its keepers is a conflict. The VM's node needs the feature leases.
+      summary: Resumes a frozen VM without its voters
+      description: The caller must be certain that the VM has not been started elsewhere. Flushes that are waiting for a voter are also released, in which case `copy_warning` describes the risk. Fails with `conflict` if the VM is not waiting for its voters. The VM's node must support the `leases` feature.
       responses:
         "200":
           description: The VM
@@ -1158,7 +1167,7 @@ paths:
       operationId: vm_change
       x-from: members
       summary: Resizes or renames a VM, or changes its group or its rules
-      description: All fields are changed, or none. Sending it again is safe. The VM's node needs the feature vm-changes.
+      description: The change is atomic, and the request is safe to repeat. The VM's node must support the `vm-changes` feature.
       requestBody:
         required: true
         content:
@@ -1169,29 +1178,29 @@ paths:
               minProperties: 1
               properties:
                 name: { type: string }
-                group: { type: string, description: "empty: the default group" }
-                memory_bytes: { type: integer, description: from its next start on }
-                vcpus: { type: integer, description: from its next start on }
-                disk_bytes: { type: integer, description: "grows at once, and never shrinks" }
+                group: { type: string, description: An empty string selects the default group }
+                memory_bytes: { type: integer, description: Takes effect the next time the VM starts }
+                vcpus: { type: integer, description: Takes effect the next time the VM starts }
+                disk_bytes: { type: integer, description: The disk grows immediately. It cannot be shrunk }
                 restart: { type: string, enum: [always, never] }
-                required_node: { type: string, description: "the only node that it may move to; empty: any" }
-                labels: { type: object, additionalProperties: { type: string }, description: replaces all labels that it needs }
+                required_node: { type: string, description: "The only node that the VM may move to, or empty for any node" }
+                labels: { type: object, additionalProperties: { type: string }, description: Replaces all the labels that the VM requires }
                 private: { type: boolean }
                 allow_emulation: { type: boolean }
                 isolation_min: { $ref: '#/components/schemas/Isolation' }
                 cpu_type: { $ref: '#/components/schemas/CpuType' }
-                app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
-                app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
-                update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
-                copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
-                copy_on: { type: string, description: "the only node for the copy; empty: any" }
-                copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
-                restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
-                sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
-                no_backup: { type: boolean, description: the pool's schedule leaves it out }
-                iso: { type: string, description: 'the ISO for its first CD drive; "" ejects. The answer waits until its node has the file' }
-                iso2: { type: string, description: the same for the second drive }
-                naming: { type: object, description: "a signature that the asked node adds; leave it out" }
+                app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+                app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
+                update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+                copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
+                copy_on: { type: string, description: "The only node that may store the replica, or empty for any node" }
+                copy_every_s: { type: integer, description: "The interval between replica updates. If 0, it depends on the power source and connection speed" }
+                restart_elsewhere: { type: boolean, description: Automatically start the VM from its replica if its machine fails }
+                sync: { type: boolean, description: "Synchronous replication, in which each flush waits for the replica. Turning replication off also turns this off" }
+                no_backup: { type: boolean, description: Exclude the VM from the pool's backup schedule }
+                iso: { type: string, description: 'The ISO for the first CD drive, or "" to eject. The request waits until the VM''s node has the file' }
+                iso2: { type: string, description: "The same as `iso`, for the second drive" }
+                naming: { type: object, description: A signature added by the node that receives the request. Clients should omit it }
             example: { memory_bytes: 4294967296 }
       responses:
         "200":
@@ -1206,11 +1215,13 @@ paths:
     post:
       operationId: vm_protect
       x-from: members
-      summary: Gives a VM a copy on a second machine, or changes the rules for it
+      summary: Replicates a VM to a second machine, or changes its replication settings
       description: >-
-        Without the field copy, a VM that has none gets one, unless the request only switches sync off. The VM's node needs the
-        feature copies, and for sync that feature too. With sync, the way to a machine that has a complete copy is measured first.
-        An unfit pair is refused, with a cause_code as in sync_cause. Otherwise, and in other routes, sync_state tells later.
+        If `copy` is omitted, a VM without a replica gets one, unless the request only turns `sync` off. The VM's node
+        must support the `copies` feature, and also the `sync` feature for synchronous replication. If you set `sync`
+        and a complete replica exists, PPN first measures the connection to the replica's machine. If the two machines
+        are unsuitable, the request is refused with a `cause_code` that takes the same values as `sync_cause`. Without a
+        complete replica, or when `sync` is set through another route, `sync_state` reports the outcome later.
       requestBody:
         content:
           application/json:
@@ -1218,15 +1229,15 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
-                copy_on: { type: string, description: "the only node for the copy; empty: any" }
-                copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
+                copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
+                copy_on: { type: string, description: "The only node that may store the replica, or empty for any node" }
+                copy_every_s: { type: integer, description: "The interval between replica updates. If 0, it depends on the power source and connection speed" }
                 restart_elsewhere: { type: boolean }
-                sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
+                sync: { type: boolean, description: "Synchronous replication, in which each flush waits for the replica. Turning replication off also turns this off" }
             example: { copy_every_s: 300 }
       responses:
         "200":
-          description: The VM, once that is stored
+          description: The VM, after the change has been saved
           content:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
@@ -1237,12 +1248,12 @@ paths:
     post:
       operationId: vm_copy_update
       x-from: members
-      summary: Begins an update of the VM's copy now
+      summary: Starts updating the VM's replica immediately
       parameters:
-        - { name: wait, in: query, schema: { type: string }, description: "begins nothing, but answers with ok, and perhaps copy_warning, as a change of the VM does" }
+        - { name: wait, in: query, schema: { type: string }, description: "Do not start an update. Instead, respond as for a change to the VM, with `ok` and possibly `copy_warning`" }
       responses:
         "200":
-          description: The update is done when the VM's copy_unix_ms, plus its clock_lead_ms, has reached asked_unix_ms
+          description: The update is complete when the sum of the VM's `copy_unix_ms` and `clock_lead_ms` reaches `asked_unix_ms`
           content:
             application/json:
               schema: { type: object, required: [schema], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer }, ok: { type: boolean }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
@@ -1251,12 +1262,12 @@ paths:
     get:
       operationId: copies
       x-from: members
-      summary: The copies of other machines' VMs that a node holds
+      summary: Lists the replicas that a node stores for other machines' VMs
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "that holds them; default: the node that is asked" }
+        - { name: node, in: query, schema: { type: string }, description: The node that stores the replicas. Defaults to this node }
       responses:
         "200":
-          description: A member gets those whose VMs it may handle
+          description: The replicas. Another member sees only the replicas of VMs that it may manage
           content:
             application/json:
               schema:
@@ -1272,16 +1283,16 @@ paths:
                       required: [id, name, source, source_id, epoch, state, problem, data_unix_ms, age_ms, used_bytes, disk_bytes, memory_bytes, vcpus]
                       properties:
                         encrypted: { type: boolean }
-                        id: { type: string, description: of the VM }
+                        id: { type: string, description: The VM's ID }
                         name: { type: string }
-                        source: { type: string, description: the node that had the VM at this epoch }
+                        source: { type: string, description: The node that hosted the VM at this epoch }
                         source_id: { type: string }
                         epoch: { type: integer }
-                        state: { type: string, enum: [first, current, damaged], description: only a current one can be started }
+                        state: { type: string, enum: [first, current, damaged], description: Only a `current` replica can be started }
                         problem: { type: string }
-                        data_unix_ms: { type: integer, description: "it has all that the guest wrote before this; 0: no data yet" }
-                        age_ms: { type: integer, description: "by the holder's own clock; it may be too high" }
-                        snapshots: { type: integer, description: how many of the VM's snapshots it has }
+                        data_unix_ms: { type: integer, description: The replica contains everything that the guest wrote before this time. The value is 0 if it has no data yet }
+                        age_ms: { type: integer, description: "The replica's age, measured by its own machine's clock. It may be an overestimate" }
+                        snapshots: { type: integer, description: The number of the VM's snapshots that the replica contains }
                         used_bytes: { type: integer }
                         disk_bytes: { type: integer }
                         memory_bytes: { type: integer }
@@ -1293,9 +1304,9 @@ paths:
     delete:
       operationId: copy_discard
       x-from: members
-      summary: Deletes the copy of a VM that no member has any more
+      summary: Deletes the replica of a VM that no longer exists on any member
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "that holds it; default: the node that is asked" }
+        - { name: node, in: query, schema: { type: string }, description: The node that stores the replica. Defaults to this node }
       responses:
         "200":
           description: Deleted
@@ -1323,7 +1334,7 @@ paths:
     post:
       operationId: vm_restart
       x-from: members
-      summary: Begins a task that shuts the guest down and starts it again; its result has "vm"
+      summary: Starts a task that shuts the guest down and starts it again. The result contains "vm"
       requestBody:
         content:
           application/json:
@@ -1337,8 +1348,8 @@ paths:
     post:
       operationId: vm_update
       x-from: members
-      summary: Begins a task that updates the guest behind closed ports, and reverts it if that fails
-      description: The task fails if the update was reverted. Its result has "changed", which is false if no package was new. The VM's node needs the feature apps.
+      summary: Starts a task that updates the guest while its ports are closed, and reverts the update on failure
+      description: The task fails if the update was reverted. The result contains "changed", which is false if there were no new packages. The VM's node must support the `apps` feature.
       requestBody:
         content:
           application/json:
@@ -1353,12 +1364,12 @@ paths:
       operationId: vm_password
       x-from: members
       summary: Sets the password of the VM's user in the running guest
-      description: The VM's node logs in by SSH, which may take 50 s, and stores nothing. A node of 0.3.0 cannot do that.
+      description: The VM's node logs in over SSH, which can take up to 50 s, and stores nothing. Not supported by nodes running 0.3.0.
       requestBody:
         required: true
         content:
           application/json:
-            schema: { type: object, required: [password_hash], properties: { password_hash: { type: string, description: as crypt(5) writes it } } }
+            schema: { type: object, required: [password_hash], properties: { password_hash: { type: string, description: A password hash in crypt(5) format } } }
       responses:
         "200":
           description: The password is set
@@ -1372,13 +1383,13 @@ paths:
     get:
       operationId: vm_logins
       x-from: members
-      summary: The logins of a running app
-      description: The VM's node asks the guest by SSH, which may take 120 s, and stores nothing. It needs the feature `apps`.
+      summary: Lists the logins of a running app
+      description: The VM's node queries the guest over SSH, which can take up to 120 s, and stores nothing. Requires the `apps` feature.
       parameters:
-        - { name: person, in: query, schema: { type: string }, description: "Only the logins of the person with this id. Her own device must give it." }
+        - { name: person, in: query, schema: { type: string }, description: Return only the logins of the person with this ID. Required for requests from that person's device }
       responses:
         "200":
-          description: At most 512
+          description: Up to 512 logins
           content:
             application/json:
               schema:
@@ -1392,11 +1403,11 @@ paths:
                       type: object
                       required: [person, name, user, password]
                       properties:
-                        person: { type: string, description: "her id; empty for a login of the owner" }
-                        name: { type: string, description: her name }
+                        person: { type: string, description: "The person's ID, or empty if the login belongs to the owner" }
+                        name: { type: string, description: The person's name }
                         user: { type: string }
                         password: { type: string }
-                        changed: { type: boolean, description: "its user has changed the password, which is then empty here" }
+                        changed: { type: boolean, description: "The user has changed the password, so `password` is empty" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/app:
     parameters:
@@ -1404,10 +1415,10 @@ paths:
     get:
       operationId: vm_app
       x-from: members
-      summary: What a running app says of itself
-      description: It is asked as for the logins, and is busy during a setup. It needs the feature `app-actions`. recipes.md has the keys of the items.
+      summary: Returns the status that a running app reports
+      description: The guest is queried in the same way as for vm_logins. Fails with `busy` while the app is being set up. Requires the `app-actions` feature. See recipes.md for the keys of each item.
       parameters:
-        - { name: person, in: query, schema: { type: string }, description: "Only the entries, rights and actions of the person with this id. Her own device must give it." }
+        - { name: person, in: query, schema: { type: string }, description: "Return only the entries, permissions and actions of the person with this ID. Required for requests from that person's device" }
       responses:
         "200":
           description: The lists are empty if the recipe has no status script
@@ -1424,8 +1435,8 @@ paths:
                   jobs: { type: array, items: { type: object } }
                   problems: { type: array, items: { type: object } }
                   people: { type: array, items: { type: object, required: [id, name], properties: { id: { type: string }, name: { type: string } } } }
-                  data: { type: string, description: "the folder of its data in the guest, or empty" }
-                  outdated: { type: boolean, description: "an older version has set it up, so it says nothing until it is set up again" }
+                  data: { type: string, description: "The app's data folder in the guest, or empty" }
+                  outdated: { type: boolean, description: "The app was set up by an older version, and reports no status until it is set up again" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/app/{action}:
     parameters:
@@ -1435,16 +1446,16 @@ paths:
       operationId: vm_app_action
       x-from: members
       summary: Runs one of the app's actions
-      description: It is busy during a setup or an update. After a timeout it may be done all the same. It needs the feature `app-actions`.
+      description: Fails with `busy` while the app is being set up or updated. An action that times out may still have completed. Requires the `app-actions` feature.
       parameters:
-        - { name: person, in: query, schema: { type: string }, description: "Run it as this person, if her status offers it. Her own device must give it." }
+        - { name: person, in: query, schema: { type: string }, description: "Run the action as this person, provided that the app's status offers it to them. Required for requests from that person's device" }
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { fields: { type: object, description: "for the app alone; no node stores them" } } }
+            schema: { type: object, properties: { fields: { type: object, description: "Passed only to the app, and never stored by a node" } } }
       responses:
         "200":
-          description: The app's answer, with `message`, `failures`, and further plain values
+          description: The app's response, with `message`, `failures` and other simple values
           content:
             application/json:
               schema: { type: object }
@@ -1455,8 +1466,8 @@ paths:
     post:
       operationId: vm_put_back
       x-from: members
-      summary: Begins a task that puts a file or folder of an app's data back, and overwrites no newer file
-      description: Its result has restored, unchanged, renamed, failed and message, also if it fails because of some files. It needs the right `operate` and the feature `app-actions`.
+      summary: Starts a task that restores a file or folder into an app's data, without overwriting newer files
+      description: The result contains `restored`, `unchanged`, `renamed`, `failed` and `message`, even if the task fails because some files could not be restored. Requires the `operate` permission and the `app-actions` feature.
       requestBody:
         required: true
         content:
@@ -1466,11 +1477,11 @@ paths:
               required: [id, path]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                path: { type: string, description: as in a listing }
-                backup: { type: string, description: its whole id }
+                path: { type: string, description: The path as it appears in a file listing }
+                backup: { type: string, description: The backup's full ID }
                 place: { type: string }
-                snapshot: { type: string, description: "its name, in place of a backup" }
-                skip: { type: integer, description: how many unreadable entries may be left out }
+                snapshot: { type: string, description: The name of a snapshot to use instead of a backup }
+                skip: { type: integer, description: The maximum number of unreadable entries to skip }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1480,7 +1491,7 @@ paths:
     get:
       operationId: vm_snapshots
       x-from: members
-      summary: The VM's snapshots, the oldest first; with `limit` of them, no more can be taken
+      summary: Lists the VM's snapshots, oldest first. No more can be taken once their number reaches `limit`
       responses:
         "200":
           description: The snapshots
@@ -1491,7 +1502,7 @@ paths:
     post:
       operationId: vm_snapshot
       x-from: members
-      summary: Begins a task that takes a snapshot; its result has "snapshot"
+      summary: Starts a task that takes a snapshot. The result contains "snapshot"
       requestBody:
         content:
           application/json:
@@ -1511,7 +1522,7 @@ paths:
     get:
       operationId: vm_snapshot_files
       x-from: members
-      summary: Lists a folder in the snapshot; the first request may take minutes
+      summary: Lists a folder in the snapshot. The first request can take several minutes
       responses:
         "200": { $ref: '#/components/responses/GuestFiles' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1538,7 +1549,7 @@ paths:
     post:
       operationId: vm_snapshot_remove
       x-from: members
-      summary: Begins a task that removes the snapshot
+      summary: Starts a task that deletes the snapshot
       requestBody:
         content:
           application/json:
@@ -1553,7 +1564,7 @@ paths:
     post:
       operationId: vm_revert
       x-from: members
-      summary: Begins a task that takes the VM back to the snapshot; "snapshot" in its result keeps the state before
+      summary: Starts a task that reverts the VM to the snapshot. The "snapshot" in the result preserves the previous state
       requestBody:
         content:
           application/json:
@@ -1567,8 +1578,8 @@ paths:
     post:
       operationId: vm_restore
       x-from: members
-      summary: Begins a task that takes the VM back to one of its backups; "snapshot" in its result keeps the state before
-      description: The node that is asked and the VM's node need the right `operate`, and may not be rented.
+      summary: Starts a task that restores the VM in place from one of its backups. The "snapshot" in the result preserves the previous state
+      description: Both this node and the VM's node must have the `operate` permission, and must not be rented.
       requestBody:
         content:
           application/json:
@@ -1577,8 +1588,8 @@ paths:
               required: [id, backup]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                backup: { type: string, description: the whole id of a backup of this VM }
-                place: { type: string, description: "without it, the pool's only place" }
+                backup: { type: string, description: The full ID of one of this VM's backups }
+                place: { type: string, description: The backup destination. Optional if the pool has only one }
                 grace_seconds: { type: integer, minimum: 0, maximum: 3600 }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -1589,13 +1600,13 @@ paths:
     get:
       operationId: vm_encrypt_plan
       x-from: members
-      summary: Checks that the VM can be encrypted now; an error says why not
+      summary: Checks that the VM can be encrypted now, and returns an error with the reason if it cannot
       parameters:
-        - { name: new_key, in: query, schema: { type: integer, enum: [0, 1] }, description: as for the POST }
-        - { name: sealed, in: query, schema: { type: integer, enum: [0, 1] }, description: as for the POST }
+        - { name: new_key, in: query, schema: { type: integer, enum: [0, 1] }, description: The same as in the POST request }
+        - { name: sealed, in: query, schema: { type: integer, enum: [0, 1] }, description: The same as in the POST request }
       responses:
         "200":
-          description: What it takes
+          description: The requirements for encrypting the VM
           content:
             application/json:
               schema:
@@ -1603,15 +1614,15 @@ paths:
                 required: [schema, runs, snapshots, needed_bytes, free_bytes]
                 properties:
                   schema: { type: integer }
-                  runs: { type: boolean, description: "the guest would be shut down meanwhile" }
+                  runs: { type: boolean, description: The guest would be shut down during encryption }
                   snapshots: { type: integer }
-                  needed_bytes: { type: integer, description: "an estimate" }
-                  free_bytes: { type: integer, description: "beyond the reserve of its node's disk" }
+                  needed_bytes: { type: integer, description: The estimated disk space required }
+                  free_bytes: { type: integer, description: "Free disk space on the VM's node, excluding the reserve" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: vm_encrypt
       x-from: members
-      summary: Begins a task that encrypts the VM with its snapshots; "remains" in its result lists what may still be in clear, or under the old key
+      summary: Starts a task that encrypts the VM and its snapshots. In the result, "remains" lists data that may still be unencrypted or use the old key
       requestBody:
         content:
           application/json:
@@ -1621,8 +1632,8 @@ paths:
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 grace_seconds: { type: integer, minimum: 0, maximum: 3600 }
-                new_key: { type: boolean, description: an encrypted VM gets another key. A sealed one stays sealed }
-                sealed: { type: boolean, description: the VM becomes sealed. Its machine must be sealed }
+                new_key: { type: boolean, description: Replace the key of an encrypted VM. A sealed VM stays sealed }
+                sealed: { type: boolean, description: Seal the VM. Its machine must already be sealed }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1632,8 +1643,8 @@ paths:
     post:
       operationId: vm_clone
       x-from: members
-      summary: Begins a task that copies the VM on its node; the new VM gets the task's id
-      description: Also takes the fields of vm_change, for the new VM. The task's result has "vm" with id, name, node and state.
+      summary: Starts a task that clones the VM on its node. The new VM has the same ID as the task
+      description: Also accepts the fields of vm_change, which apply to the new VM. The task's result contains "vm", with id, name, node and state.
       requestBody:
         content:
           application/json:
@@ -1643,9 +1654,9 @@ paths:
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 name: { type: string }
-                snapshot: { type: string, description: "without it, the present state" }
+                snapshot: { type: string, description: The snapshot to clone. Defaults to the VM's current state }
                 stopped: { type: boolean }
-                assignment: { type: object, description: "a signature that the asked node adds; leave it out" }
+                assignment: { type: object, description: A signature added by the node that receives the request. Clients should omit it }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1655,12 +1666,13 @@ paths:
     post:
       operationId: vm_export
       x-from: members
-      summary: Begins a task that prepares the files of an export on the VM's node
+      summary: Starts a task that prepares export files on the VM's node
       description: |
-        The task's result has "manifest". Fetch the files that it lists with task_file_get, and then remove them. The
-        node removes them by itself when nothing was fetched for 15 minutes. A tar of manifest.json and those files is
-        what `ppn export` writes. The disk and the TPM state of an encrypted VM are ciphertext. The disk is read from the
-        snapshot "snapshot_id" while it is fetched. If that is removed or the VM is encrypted meanwhile, its end never comes.
+        The task's result contains "manifest". Download the files that it lists with task_file_get, and then remove
+        them. The node removes them automatically after 15 minutes without a download. `ppn export` writes a tar archive
+        of manifest.json and these files. The disk and TPM state of an encrypted VM remain encrypted. During the
+        download, the disk is read from the snapshot "snapshot_id". If you delete that snapshot or encrypt the VM in the
+        meantime, the download cannot complete.
       requestBody:
         content:
           application/json:
@@ -1672,13 +1684,18 @@ paths:
     post:
       operationId: vm_import
       x-from: members
-      summary: Chooses a node, and begins a task there that waits for the files of an export, or for a disk; the new VM gets the task's id
+      summary: Chooses a node and starts a task there that waits for export files or a disk. The new VM has the same ID as the task
       description: |
-        Send the files with task_file_put. The task fails when nothing came for 15 minutes. It also takes the fields of
-        vm_change, for the new VM; the manifest's group, node, labels, LAN and emulation are not used. The task's result
-        is as for vm_clone. An encrypted VM (a manifest of version 2) stays so. Another node takes it only from a machine of
-        the owner with `operate`, and one of another pool only while that pool's paper is held there.
-        With `disk` and `name` in place of `manifest`, the only file is disk.raw, the bytes that the guest sees.
+        Upload the files with task_file_put. The task fails if it receives no data for 15 minutes. This route also
+        accepts the fields of vm_change, which apply to the new VM. The group, node, labels, LAN and emulation settings
+        in the manifest are ignored. The task's result is the same as for vm_clone.
+
+        An encrypted VM (manifest version 2) stays encrypted. Another node accepts it only from a machine that has
+        `operate` and is not rented. An encrypted VM from another pool is accepted only while that pool's recovery
+        phrase is loaded on the receiving node.
+
+        If you pass `disk` and `name` instead of `manifest`, the only file is disk.raw, which contains the disk as the
+        guest sees it.
       requestBody:
         content:
           application/json:
@@ -1687,21 +1704,21 @@ paths:
               required: [id]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                manifest: { type: object, description: the content of manifest.json }
+                manifest: { type: object, description: The content of manifest.json }
                 disk:
                   type: object
-                  description: The defaults are those of a new VM
+                  description: The disk to import. The defaults are the same as for a new VM
                   required: [size_bytes]
                   properties:
-                    size_bytes: { type: integer, description: a multiple of 512 }
+                    size_bytes: { type: integer, description: A multiple of 512 }
                     firmware: { type: string, enum: [bios, uefi] }
                     windows: { type: boolean }
                     tpm: { type: boolean }
                     encrypted: { type: boolean }
-                name: { type: string, description: "without it, the manifest's" }
+                name: { type: string, description: Defaults to the name in the manifest }
                 stopped: { type: boolean }
-                dry_run: { type: boolean, description: 'only check, and answer with "node"' }
-                assignment: { type: object, description: "a signature that the asked node adds; leave it out" }
+                dry_run: { type: boolean, description: 'Only validate the request, and return "node"' }
+                assignment: { type: object, description: A signature added by the node that receives the request. Clients should omit it }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1709,15 +1726,16 @@ paths:
     get:
       operationId: backups
       x-from: members
-      summary: Lists the complete backups in a place, oldest first
+      summary: Lists the complete backups at a destination, oldest first
       description: |
-        Like all routes about backups, it is only for the owner's machines with `operate`. It runs restic, on the folder's
-        machine for a folder, and may take minutes.
+        Like all backup routes, this route is available only to machines that have `operate` and are not rented. It runs
+        restic, and can take several minutes. If the destination is a folder, restic runs on the machine that has the
+        folder.
       parameters:
-        - { name: place, in: query, schema: { type: string }, description: "its key or location; without it, the only place" }
+        - { name: place, in: query, schema: { type: string }, description: The backup destination's key or location. Optional if the pool has only one destination }
       responses:
         "200":
-          description: '"place", and "backups" with "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes", "this_pool" and "encrypted"'
+          description: An object with "place" and "backups". Each backup has "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes", "this_pool" and "encrypted"
           content:
             application/json:
               schema: { type: object }
@@ -1725,10 +1743,10 @@ paths:
     post:
       operationId: backup
       x-from: members
-      summary: Begins a backup of a VM, as a task on the machine that runs restic
+      summary: Starts a task that backs up a VM. The task runs on the same machine as restic
       description: |
-        The task does not hold the VM. Its result has "backup", with "id", "place", "time_unix_ms", "data_bytes" and
-        "new_bytes".
+        The task does not lock the VM. Its result contains "backup", with "id", "place", "time_unix_ms", "data_bytes"
+        and "new_bytes".
       requestBody:
         content:
           application/json:
@@ -1737,8 +1755,8 @@ paths:
               required: [id, vm]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                vm: { type: string, description: name or id }
-                place: { type: string, description: "the key or location of a known place; without it, the only one" }
+                vm: { type: string, description: The VM's name or ID }
+                place: { type: string, description: The key or location of a known backup destination. Optional if the pool has only one }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1754,7 +1772,7 @@ paths:
     get:
       operationId: backup_files
       x-from: members
-      summary: Lists a folder in the backup; the first request may take minutes
+      summary: Lists a folder in the backup. The first request can take several minutes
       responses:
         "200": { $ref: '#/components/responses/GuestFiles' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1777,10 +1795,10 @@ paths:
   /v1/backup-places:
     get:
       operationId: backup_places
-      summary: Lists the places that the pool knows
+      summary: Lists the pool's backup destinations
       responses:
         "200":
-          description: '"node", which is this one, and "places" with "key", "location", "kind" (folder, sftp, s3 or smb) and "repository"'
+          description: An object with "node" (this node) and "places". Each destination has "key", "location", "kind" (folder, sftp, s3 or smb) and "repository"
           content:
             application/json:
               schema: { type: object }
@@ -1788,9 +1806,10 @@ paths:
     post:
       operationId: backup_place_add
       x-from: members
-      summary: Opens or makes the repository of a place, and tells the pool; for a known place it replaces the keys
+      summary: Opens or creates the repository at a backup destination, and adds it to the pool. For a known destination, replaces the keys
       description: |
-        `exists`: the place has a repository, and its password is needed. The `path` of a USB disk's volume is mounted first.
+        Fails with `exists` if the destination already has a repository whose password is required. If the destination
+        is the `path` of a volume on a USB disk, the volume is mounted first.
       requestBody:
         content:
           application/json:
@@ -1798,21 +1817,21 @@ paths:
               type: object
               required: [place]
               properties:
-                place: { type: string, description: "its location, as for ppn backup --to" }
-                create: { type: boolean, description: make a repository if there is none }
-                system_disk: { type: boolean, description: allow a folder on the machine's own disk }
-                password: { type: string, description: "without it, the known one or a new one. Blanks and a byte order mark at its ends are dropped, unless the repository has them" }
-                s3_key_id: { type: string, description: a known place keeps its keys if none is given }
+                place: { type: string, description: "The destination's location, as for `ppn backup --to`" }
+                create: { type: boolean, description: Create a repository if none exists }
+                system_disk: { type: boolean, description: Allow a folder on the machine's own disk }
+                password: { type: string, description: "Defaults to the stored password, or to a new one. Whitespace and a byte order mark are trimmed from the ends, unless they are part of the repository's password" }
+                s3_key_id: { type: string, description: "If omitted, a known destination keeps its existing keys" }
                 s3_secret: { type: string }
                 s3_region: { type: string }
-                smb_user: { type: string, description: 'USER or DOMAIN\USER; a known place keeps it and its password if none is given' }
+                smb_user: { type: string, description: 'USER or DOMAIN\USER. If omitted, a known destination keeps its existing user and password' }
                 smb_password: { type: string }
-                ca: { type: string, description: "PEM of at most 16 KiB, for S3 with its own certificate; a known place keeps it" }
-                ssh_key: { type: string, description: a private key of OpenSSH without a passphrase }
-                host_key: { type: string, description: "the server's key, as TYPE BASE64" }
+                ca: { type: string, description: "A PEM certificate of at most 16 KiB, for an S3 server that uses its own certificate. If omitted, a known destination keeps its existing one" }
+                ssh_key: { type: string, description: An OpenSSH private key without a passphrase }
+                host_key: { type: string, description: "The server's key, as TYPE BASE64" }
       responses:
         "200":
-          description: '"place", and "created" if nobody has seen its page yet'
+          description: An object with "place", plus "created" if nobody has viewed the destination's recovery sheet yet
           content:
             application/json:
               schema: { type: object }
@@ -1821,12 +1840,12 @@ paths:
     get:
       operationId: usb_devices
       x-from: members
-      summary: Lists the USB devices of a machine. It needs the feature usb-devices
+      summary: Lists a machine's USB devices. Requires the `usb-devices` feature
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "default: the node that is asked" }
+        - { name: node, in: query, schema: { type: string }, description: Defaults to this node }
       responses:
         "200":
-          description: The devices. Their texts are printable ASCII
+          description: The devices. All strings are printable ASCII
           content:
             application/json:
               schema:
@@ -1843,9 +1862,9 @@ paths:
                         port: { type: string }
                         serial: { type: string }
                         name: { type: string }
-                        vm: { type: string, description: the VM that has it }
+                        vm: { type: string, description: The VM that the device is attached to }
                         vm_id: { type: string }
-                        refusal: { type: string, description: why no VM can get it now }
+                        refusal: { type: string, description: Why the device cannot currently be attached to a VM }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/attach:
     parameters:
@@ -1853,8 +1872,8 @@ paths:
     post:
       operationId: attach
       x-from: members
-      summary: Gives a VM a USB device of its machine
-      description: The answer waits up to 15 s for QEMU, and `usb_devices` says whether the guest has it. Sending it again is safe. The VM's node needs the feature usb-devices.
+      summary: Attaches a USB device on the VM's machine to the VM
+      description: The request waits up to 15 s for QEMU, and `usb_devices` shows whether the guest has the device. The request is safe to repeat. The VM's node must support the `usb-devices` feature.
       requestBody:
         required: true
         content:
@@ -1879,8 +1898,8 @@ paths:
     post:
       operationId: detach
       x-from: members
-      summary: Takes a USB device from a VM
-      description: The VM's node needs the feature usb-devices.
+      summary: Detaches a USB device from a VM
+      description: The VM's node must support the `usb-devices` feature.
       requestBody:
         required: true
         content:
@@ -1889,7 +1908,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                device: { type: string, description: "as for attach; without it, all of them" }
+                device: { type: string, description: "The same as for attach. If omitted, all devices are detached" }
             example: { device: "0529:0001" }
       responses:
         "200":
@@ -1902,7 +1921,7 @@ paths:
     get:
       operationId: usb_disks
       x-from: members
-      summary: Lists the USB disks and the spare internal disks of the owner's machines; a member gets only those of this one
+      summary: Lists the USB disks and spare internal disks on the owner's machines. A request from another member returns only this machine's disks
       responses:
         "200":
           description: The disks
@@ -1912,21 +1931,21 @@ paths:
                 type: object
                 properties:
                   schema: { type: integer, enum: [1] }
-                  silent: { type: array, items: { type: string }, description: machines that did not list theirs }
-                  internal_disks: { type: array, items: { type: object }, description: "as in `disks`: those inside a machine that it uses for nothing but backups" }
+                  silent: { type: array, items: { type: string }, description: Machines that did not report their disks }
+                  internal_disks: { type: array, items: { type: object }, description: "Internal disks that are not used for anything other than backups, in the same format as `disks`" }
                   disks:
                     type: array
                     items:
                       type: object
                       properties:
-                        id: { type: string, description: changes with the disk's port and with its volumes }
+                        id: { type: string, description: Changes if the disk's port or volumes change }
                         node: { type: string }
                         device: { type: string }
                         vendor: { type: string }
                         model: { type: string }
                         serial: { type: string }
                         size_bytes: { type: integer }
-                        in_use: { type: boolean, description: "mounted, swap, or part of LUKS, RAID or LVM" }
+                        in_use: { type: boolean, description: "The disk is mounted, used for swap, or part of LUKS, RAID or LVM" }
                         read_only: { type: boolean }
                         internal: { type: boolean }
                         volumes:
@@ -1936,10 +1955,10 @@ paths:
                             properties:
                               device: { type: string }
                               size_bytes: { type: integer }
-                              type: { type: string, description: "as blkid names it, or unreadable; empty: unknown" }
+                              type: { type: string, description: "The type reported by blkid, or `unreadable`. Empty if unknown" }
                               label: { type: string }
                               uuid: { type: string }
-                              path: { type: string, description: "NODE:PATH is its place for backups; empty: PPN does not mount this type" }
+                              path: { type: string, description: "Use NODE:PATH as the backup destination. Empty if PPN does not mount this type of volume" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/format-usb-disk:
     parameters:
@@ -1947,16 +1966,17 @@ paths:
     post:
       operationId: usb_format
       x-from: members
-      summary: Erases a listed disk, and gives it one partition with ext4
+      summary: Erases a listed disk, and creates a single ext4 partition on it
       description: |
-        `not-found`: no listed disk has this id now. `refused`: it is in use, or has a place of this pool.
+        Fails with `not_found` if no listed disk currently has this ID. Fails with `refused` if the disk is in use or
+        contains one of this pool's backup destinations.
       requestBody:
         content:
           application/json:
-            schema: { type: object, required: [disk], properties: { disk: { type: string, description: its id in /v1/usb-disks } } }
+            schema: { type: object, required: [disk], properties: { disk: { type: string, description: The disk's ID from /v1/usb-disks } } }
       responses:
         "200":
-          description: '"disk", as in the list but without "node"'
+          description: An object with "disk", in the same format as in the disk list but without "node"
           content:
             application/json:
               schema: { type: object }
@@ -1966,10 +1986,10 @@ paths:
       - { name: key, in: path, required: true, schema: { type: string } }
     delete:
       operationId: backup_place_forget
-      summary: The pool forgets a place and its password; the repository stays
+      summary: Removes a backup destination and its password from the pool, without deleting the repository
       responses:
         "200":
-          description: It is forgotten
+          description: The destination has been removed
           content:
             application/json:
               schema: { type: object }
@@ -1979,10 +1999,10 @@ paths:
       - { name: key, in: path, required: true, schema: { type: string } }
     post:
       operationId: backup_place_page
-      summary: The secrets that open a place; no other answer has them
+      summary: Returns the secrets for accessing a backup destination. No other route returns them
       responses:
         "200":
-          description: '"pool", "place", "password", "s3_key_id", "s3_secret", "s3_region" and "ca"'
+          description: An object with "pool", "place", "password", "s3_key_id", "s3_secret", "s3_region" and "ca"
           content:
             application/json:
               schema: { type: object }
@@ -1993,14 +2013,14 @@ paths:
     post:
       operationId: vm_increment
       x-from: members
-      summary: Between nodes, for a backup (docs/internals/backups.md); refused for people
+      summary: Used between nodes during a backup (see docs/internals/backups.md). Not available to users
       requestBody:
         content:
           application/json:
             schema: { type: object, required: [question], properties: { question: { type: object } } }
       responses:
         "200":
-          description: How far the round is
+          description: The progress of the current round
           content:
             application/json:
               schema: { type: object }
@@ -2009,7 +2029,7 @@ paths:
     post:
       operationId: backup_errand
       x-from: members
-      summary: Between nodes, to read a backup in a folder of this machine (docs/internals/backups.md); refused for people
+      summary: Used between nodes to read a backup from a folder on this machine (see docs/internals/backups.md). Not available to users
       requestBody:
         content:
           application/json:
@@ -2023,7 +2043,7 @@ paths:
                 backup: { type: string }
       responses:
         "200":
-          description: How far the errand is
+          description: The progress of the operation
           content:
             application/json:
               schema: { type: object }
@@ -2032,11 +2052,11 @@ paths:
     post:
       operationId: vm_restore
       x-from: members
-      summary: Begins a task that makes a new VM from a backup, on a machine of the owner; the VM gets the task's id
+      summary: Starts a task that creates a VM from a backup, on one of the owner's machines. The new VM has the same ID as the task
       description: |
-        It also takes the fields of vm_change, for the new VM. The task's result is as for vm_clone, and has
-        "old_ports" if the original had published any: "8080:80/tcp example.org". They are not published. An encrypted
-        VM needs its key, as for vm_import.
+        Also accepts the fields of vm_change, which apply to the new VM. The task's result is the same as for vm_clone.
+        If the original VM had published ports, the result lists them in "old_ports", for example "8080:80/tcp
+        example.org". They are not published for the new VM. An encrypted VM requires its key, as for vm_import.
       requestBody:
         content:
           application/json:
@@ -2045,11 +2065,11 @@ paths:
               required: [id, backup]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                backup: { type: string, description: the whole id of the backup }
-                place: { type: string, description: "without it, the only one" }
-                name: { type: string, description: "without it, the old name, or NAME-restored if that is taken" }
+                backup: { type: string, description: The backup's full ID }
+                place: { type: string, description: The backup destination. Optional if the pool has only one }
+                name: { type: string, description: "Defaults to the original name, or to NAME-restored if that name is taken" }
                 stopped: { type: boolean }
-                as_it_was: { type: boolean, description: "it is not started if the original was stopped at the time of the backup" }
+                as_it_was: { type: boolean, description: Leave the VM stopped if the original was stopped at the time of the backup }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2057,10 +2077,10 @@ paths:
     post:
       operationId: backup_prove
       x-from: members
-      summary: Begins a task that boots a VM's newest backup without a network, and throws it away
+      summary: Starts a restore test, a task that boots a temporary VM from the latest backup without a network, and then discards that VM
       description: |
-        The task fails with `corrupt` if the backup is damaged or does not boot. Its result has "backup", "boot_s" and
-        "sign". `no_candidate` says why no machine can boot it.
+        The task fails with `corrupt` if the backup is damaged or does not boot. Its result contains "backup", "boot_s"
+        and "sign". If no machine can boot the backup, a `no_candidate` error gives the reason.
       requestBody:
         content:
           application/json:
@@ -2069,18 +2089,18 @@ paths:
               required: [id, vm]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                vm: { type: string, description: name or id }
-                place: { type: string, description: "without it, that of the schedule, or the only one" }
+                vm: { type: string, description: The VM's name or ID }
+                place: { type: string, description: "Defaults to the schedule's backup destination, or to the pool's only destination" }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/backup-schedule:
     get:
       operationId: backup_schedule
-      summary: The pool's schedule, and the last backup and proof of each VM; it needs no place to answer
+      summary: Returns the backup schedule, and each VM's last backup and restore test, without contacting a destination
       responses:
         "200":
-          description: Times are 0 for never; a note says what is wrong, or is empty
+          description: A time of 0 means never. Each note describes a problem, or is empty if there is none
           content:
             application/json:
               schema:
@@ -2099,24 +2119,24 @@ paths:
                       prove_every: { type: string }
                       since_unix_ms: { type: integer }
                       next_unix_ms: { type: integer }
-                      runner: { type: string, description: "the node that makes the backups; empty: none is alive" }
+                      runner: { type: string, description: "The node that runs the backups, or empty if no such node is online" }
                       retention_note: { type: string }
                       retention_note_advice: { $ref: '#/components/schemas/Advice' }
-                      other_place: { type: string, description: "the second disk; empty: none" }
-                      second_place: { type: string, description: "gets every backup too; empty: none" }
-                      spare_places: { type: array, items: { type: string }, description: "folders beside the place; they get backups while it is away, and keep all" }
-                      present_place: { type: string, description: the one of all these that was there last }
-                      runner_outdated: { type: boolean, description: "it runs 0.3, which deletes backups before they are 48 hours old" }
+                      other_place: { type: string, description: "The second disk in a rotation, or empty if there is none" }
+                      second_place: { type: string, description: "A second destination that also receives every backup, or empty if there is none" }
+                      spare_places: { type: array, items: { type: string }, description: Folders alongside `place` that receive backups while it is unavailable. They keep all their backups }
+                      present_place: { type: string, description: Whichever of these destinations was available most recently }
+                      runner_outdated: { type: boolean, description: "The runner is on version 0.3, which deletes backups before they are 48 hours old" }
                       waiting:
                         type: object
                         nullable: true
-                        description: a shorter retention that is not in force yet
+                        description: A shorter retention policy that has not yet taken effect
                         properties:
                           every: { type: string }
                           keep: { type: string }
-                          by: { type: string, description: "a device, or a node of 0.3" }
+                          by: { type: string, description: "The device, or node running 0.3, that requested the change" }
                           asked_unix_ms: { type: integer }
-                          due_unix_ms: { type: integer, description: "later, if the runner is off meanwhile" }
+                          due_unix_ms: { type: integer, description: When the change takes effect. It is delayed if the runner is switched off in the meantime }
                   vms:
                     type: array
                     items:
@@ -2124,7 +2144,7 @@ paths:
                       properties:
                         id: { type: string }
                         name: { type: string }
-                        no_backup: { type: boolean, description: set it with vm_change }
+                        no_backup: { type: boolean, description: Set this field with vm_change }
                         backup_unix_ms: { type: integer }
                         backup_note: { type: string }
                         proof_unix_ms: { type: integer }
@@ -2133,48 +2153,50 @@ paths:
                         proof_note: { type: string }
                         backup_note_advice: { $ref: '#/components/schemas/Advice' }
                         proof_note_advice: { $ref: '#/components/schemas/Advice' }
-                        second_backup_unix_ms: { type: integer, description: "of its last backup in the second place; 0: none" }
-                        thinning_unix_ms: { type: integer, description: "after it was taken in again: when its old backups begin to go" }
+                        second_backup_unix_ms: { type: integer, description: "The time of the VM's last backup to the second destination, or 0 if there is none" }
+                        thinning_unix_ms: { type: integer, description: "For a VM that was added back to the schedule, when PPN will start deleting its old backups" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: backup_schedule_set
-      summary: Makes or changes the schedule; a field that is left out stays as it is
+      summary: Creates or changes the backup schedule. Omitted fields keep their values
       description: >
-        If a device asks, whatever would make backups go sooner waits seven days. A request with `keep`, `every` or a
-        new place replaces what waits, so the `keep` that is in force cancels it.
+        If the request comes from a device, any change that would delete backups sooner is delayed by seven days. A
+        request with `keep`, `every` or a new `place` replaces the pending change, so you can cancel that change by
+        sending the current `keep` value.
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                place: { type: string, description: one that the pool knows }
-                other_place: { type: string, description: "another folder of that machine, used while the place is away; empty, or a new place: none" }
-                second_place: { type: string, description: "another place that the pool knows, which gets every backup too; empty: none" }
-                every: { type: string, description: "hour, day (at first), week, or like 6h, 2d, 4w" }
-                at: { type: string, description: "in the pool's time zone, or else the runner's; at first 03:00" }
-                keep: { type: string, description: "or all; at first that of the last schedule, or 7d,4w,12m" }
-                prove_every: { type: string, description: "as every, or never; at first week" }
+                place: { type: string, description: A known backup destination }
+                other_place: { type: string, description: "Another folder on the same machine, used while `place` is unavailable. An empty string or a new `place` clears it" }
+                second_place: { type: string, description: "Another known destination that also receives every backup, or empty for none" }
+                every: { type: string, description: "`hour`, `day`, `week`, or an interval such as 6h, 2d or 4w. Initially `day`" }
+                at: { type: string, description: "The time of day in the pool's time zone, or in the runner's if the pool has none. Initially 03:00" }
+                keep: { type: string, description: "The retention policy, or `all`. Initially the previous schedule's policy, or 7d,4w,12m if there was none" }
+                prove_every: { type: string, description: "The interval between restore tests, in the same format as `every`, or `never`. Initially `week`" }
       responses:
-        "200": { description: It is stored }
+        "200": { description: The change has been saved }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: backup_schedule_off
-      summary: Ends the schedule; all backups stay
+      summary: Turns the backup schedule off, and keeps all existing backups
       responses:
-        "200": { description: It is stored }
+        "200": { description: The change has been saved }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/move:
     parameters:
       - { $ref: '#/components/parameters/vm' }
     post:
       operationId: vm_move
-      summary: Plans a move to another node, and begins its task on the VM's node
+      summary: Plans a move to another node, and starts the task on the VM's node
       description: |
-        A move that needs a restart is refused with `conflict`, unless it is allowed. `no_candidate` and
-        `refused` say why no node takes the VM. `busy` is worth another try: just after a restart, the VM's
-        node may not know yet which others are alive. The task's result has "target", "way" as it turned out, and after a
-        live move "paused_ms". The same id again gives the same task, until the VM has moved once more.
+        A move that requires a restart fails with `conflict` unless you allow the restart. The errors `no_candidate` and
+        `refused` explain why no node can accept the VM. Retry after `busy`, because a node that has just restarted may
+        not yet know which other nodes are online. The task's result contains "target", "way" (the method actually used)
+        and, after a live move, "paused_ms". Repeating the request with the same `id` returns the same task, until the
+        VM is moved again.
       requestBody:
         content:
           application/json:
@@ -2182,15 +2204,15 @@ paths:
               type: object
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
-                node: { type: string, description: "name, fingerprint or id of the target; without it, placement chooses" }
-                dry_run: { type: boolean, description: answer with the plan alone; needs no id }
-                allow_restart: { type: boolean, description: "the guest may be restarted, also after three failed live tries" }
-                allow_rented: { type: boolean, description: placement may take it from an own machine to a rented one }
-                allow_usb_loss: { type: boolean, description: it may leave its USB devices behind }
-                restart: { type: boolean, description: do not move it live; implies allow_restart }
+                node: { type: string, description: "The target's name, fingerprint or ID. If omitted, PPN chooses the target" }
+                dry_run: { type: boolean, description: Return only the plan. No `id` is required }
+                allow_restart: { type: boolean, description: "Allow the guest to be restarted, including after three failed attempts at a live move" }
+                allow_rented: { type: boolean, description: Allow PPN to choose a rented machine for a VM that is on one of the owner's machines }
+                allow_usb_loss: { type: boolean, description: Allow the VM to leave its USB devices behind }
+                restart: { type: boolean, description: Restart the VM instead of moving it live. Implies `allow_restart` }
       responses:
         "200":
-          description: The task, unless it is a dry run; and the plan, unless the task existed already
+          description: The task (omitted for a dry run) and the plan (omitted if the task already existed)
           content:
             application/json:
               schema:
@@ -2207,14 +2229,14 @@ paths:
                       from: { type: string }
                       to: { type: string }
                       way: { type: string, enum: [live, restart, stopped] }
-                      why: { type: string, nullable: true, description: why it needs a restart }
-                      to_rented: { type: boolean, description: from an own machine to a rented one }
-                      loses_usb: { type: boolean, description: it has a USB device of its present machine }
+                      why: { type: string, nullable: true, description: Why the move requires a restart }
+                      to_rented: { type: boolean, description: The VM moves from one of the owner's machines to a rented machine }
+                      loses_usb: { type: boolean, description: The VM uses a USB device on its current machine }
                       disk_bytes: { type: integer }
-                      image_bytes: { type: integer, description: 0 if the target has the image }
-                      memory_bytes: { type: integer, description: 0 unless it moves live }
-                      notes: { type: array, items: { type: string }, description: what changes for its ports and domains }
-                      notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: "of the note at the same place; it may be shorter" }
+                      image_bytes: { type: integer, description: 0 if the target already has the image }
+                      memory_bytes: { type: integer, description: 0 unless the move is live }
+                      notes: { type: array, items: { type: string }, description: How the move affects the VM's ports and domains }
+                      notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: Advice for the note at the same index. This array may be shorter than `notes` }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logs:
     parameters:
@@ -2222,13 +2244,13 @@ paths:
     get:
       operationId: vm_logs
       x-from: members
-      summary: Its serial output
+      summary: Returns the VM's serial output
       parameters:
-        - { name: follow, in: query, schema: { type: boolean }, description: keep sending new output }
-        - { name: tail, in: query, schema: { type: integer }, description: only the last lines }
+        - { name: follow, in: query, schema: { type: boolean }, description: Keep sending new output }
+        - { name: tail, in: query, schema: { type: integer }, description: Return only this many lines from the end }
       responses:
         "200":
-          description: Bytes as the guest wrote them
+          description: The raw bytes that the guest wrote
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -2239,9 +2261,9 @@ paths:
     get:
       operationId: vm_console
       x-from: members
-      summary: Its serial console
+      summary: Connects to the VM's serial console
       responses:
-        "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        "101": { description: "A raw byte stream in each direction. Send the headers `Connection: Upgrade` and `Upgrade: ppn-console`" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/screen:
     parameters:
@@ -2249,10 +2271,10 @@ paths:
     get:
       operationId: vm_screen
       x-from: members
-      summary: Its screen, keyboard and mouse
-      description: The streams carry RFB 3.8 without a password. At most 4 viewers share a screen. They end when the VM stops or moves, or its node restarts.
+      summary: Connects to the VM's screen, keyboard and mouse
+      description: The streams carry RFB 3.8 without a password. Up to 4 viewers can share a screen. Connections close when the VM stops or moves, or when its node restarts.
       responses:
-        "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        "101": { description: "A raw byte stream in each direction. Send the headers `Connection: Upgrade` and `Upgrade: ppn-console`" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/notes:
     parameters:
@@ -2260,20 +2282,20 @@ paths:
     get:
       operationId: vm_notes
       x-from: local
-      summary: People's notes on a VM, also while it is down
-      description: A node that is rented, or lacks the right `operate`, answers `unauthorized`.
+      summary: Returns users' notes about a VM, even while it is down
+      description: Fails with `unauthorized` on a node that is rented or does not have the `operate` permission.
       responses:
         "200": { $ref: '#/components/responses/Notes' }
         default: { $ref: '#/components/responses/Failure' }
     put:
       operationId: vm_notes_set
       x-from: local
-      summary: Replaces the notes on a VM
+      summary: Replaces the notes about a VM
       requestBody:
         required: true
         content:
           application/json:
-            schema: { type: object, required: [notes], properties: { notes: { type: string, description: "Plain text of at most 8192 bytes; empty: none" } } }
+            schema: { type: object, required: [notes], properties: { notes: { type: string, description: Plain text of at most 8192 bytes. An empty string clears the notes } } }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2283,7 +2305,7 @@ paths:
     get:
       operationId: keyboard
       x-from: local
-      summary: The keyboard layout that the guest is said to use, and the keys that type each character on its screen
+      summary: Returns the keyboard layout recorded for the guest, and the keys that type each character on its screen
       responses:
         "200":
           description: The layout
@@ -2294,24 +2316,24 @@ paths:
                 required: [schema, layout, layouts, keys]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  layout: { type: string, description: "By default `us` for a guest with cloud-init, else `other`, which has the keys of `us`" }
+                  layout: { type: string, description: "Defaults to `us` for a guest with cloud-init, and otherwise to `other`, which has the same keys as `us`" }
                   layouts:
                     type: array
                     items: { type: object, required: [name, title], properties: { name: { type: string }, title: { type: string } } }
                   keys:
                     type: object
-                    description: For each character its strokes. A stroke lists keys that are held together, as scancodes of QEMU's extended key event in RFB
+                    description: The keystrokes for each character. A keystroke lists the keys that are pressed together, as scancodes for QEMU's extended key event in RFB
                     additionalProperties: { type: array, items: { type: array, items: { type: integer } } }
         default: { $ref: '#/components/responses/Failure' }
     put:
       operationId: keyboard_set
       x-from: local
-      summary: Says which layout the guest uses. It changes nothing in the guest
+      summary: Records which keyboard layout the guest uses, without changing anything in the guest
       requestBody:
         required: true
         content:
           application/json:
-            schema: { type: object, required: [layout], properties: { layout: { type: string, description: "A name from `layouts`; empty: the default" } } }
+            schema: { type: object, required: [layout], properties: { layout: { type: string, description: "A name from `layouts`, or empty for the default" } } }
       responses:
         "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2321,16 +2343,16 @@ paths:
     post:
       operationId: vm_login
       x-from: members
-      summary: A certificate for a key, with which its owner logs in to the VM
-      description: A VM that 0.1.0 made knows no such certificate; the error is `conflict`.
+      summary: Issues an SSH certificate that lets the holder of a key log in to the VM
+      description: Fails with `conflict` for VMs created by 0.1.0, which do not accept these certificates.
       requestBody:
         required: true
         content:
           application/json:
-            schema: { type: object, required: [public_key], properties: { public_key: { type: string, description: "A line: ssh-ed25519 AAAA..." } } }
+            schema: { type: object, required: [public_key], properties: { public_key: { type: string, description: "A single line, such as ssh-ed25519 AAAA..." } } }
       responses:
         "200":
-          description: Good for a day
+          description: The certificate, which is valid for one day
           content:
             application/json:
               schema:
@@ -2342,7 +2364,7 @@ paths:
                   user: { type: string }
                   host_key: { type: string }
                   certificate: { type: string }
-                  no_cloud_init: { type: boolean, description: "the guest ignored its seed, so it does not accept the certificate; absent if the node of the VM runs 0.2.0" }
+                  no_cloud_init: { type: boolean, description: "The guest ignored its cloud-init seed, so it does not accept the certificate. Absent if the VM's node runs 0.2.0" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/ssh:
     parameters:
@@ -2350,9 +2372,9 @@ paths:
     get:
       operationId: vm_ssh
       x-from: members
-      summary: A connection to its SSH server
+      summary: Connects to the VM's SSH server
       responses:
-        "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        "101": { description: "A raw byte stream in each direction. Send the headers `Connection: Upgrade` and `Upgrade: ppn-console`" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/channel:
     parameters:
@@ -2360,9 +2382,9 @@ paths:
     get:
       operationId: vm_channel
       x-from: members
-      summary: Its channel port, for one client at a time
+      summary: Connects to the VM's channel port, which accepts one client at a time
       responses:
-        "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        "101": { description: "A raw byte stream in each direction. Send the headers `Connection: Upgrade` and `Upgrade: ppn-console`" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/ports:
     parameters:
@@ -2378,14 +2400,14 @@ paths:
             schema:
               type: object
               properties:
-                domain: { type: string, description: "instead of a port: ports 443 and 80 of the node lead to those of the VM, for this name" }
-                port: { type: integer, minimum: 1, maximum: 65535, description: where people connect to }
-                vm_port: { type: integer, minimum: 1, maximum: 65535, description: "where the VM listens; default: the same" }
+                domain: { type: string, description: "A domain to publish instead of a port. For this name, the node forwards ports 443 and 80 to the same ports on the VM" }
+                port: { type: integer, minimum: 1, maximum: 65535, description: The port that clients connect to }
+                vm_port: { type: integer, minimum: 1, maximum: 65535, description: The port that the VM listens on. Defaults to `port` }
                 protocol: { type: string, enum: [tcp, udp], default: tcp }
-                node: { type: string, description: "answers at its own addresses; default: an address of the network of the VM's node; for a domain, the only node with a public address" }
+                node: { type: string, description: "The node that accepts connections at its own addresses. By default, a port uses an address on the same network as the VM's node, and a domain uses the only node with a public address" }
       responses:
         "200":
-          description: Where it answers
+          description: Where the port or domain is reachable
           content:
             application/json:
               schema: { type: object, required: [schema, port], properties: { schema: { type: integer, enum: [1] }, port: { $ref: '#/components/schemas/Port' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
@@ -2393,7 +2415,7 @@ paths:
     delete:
       operationId: vm_unpublish
       x-from: members
-      summary: Closes a published port, or ends a domain, wherever it is
+      summary: Unpublishes a port or domain, whichever node serves it
       parameters:
         - { name: port, in: query, schema: { type: integer } }
         - { name: domain, in: query, schema: { type: string } }
@@ -2409,10 +2431,10 @@ paths:
     get:
       operationId: ports
       x-from: local
-      summary: Published ports
+      summary: Lists published ports
       responses:
         "200":
-          description: Those of all VMs that this machine may handle, and those that it answers
+          description: The ports of all VMs that this machine may manage, and the ports that it serves
           content:
             application/json:
               schema: { type: object, required: [schema, ports], properties: { schema: { type: integer, enum: [1] }, ports: { type: array, items: { $ref: '#/components/schemas/Port' } } } }
@@ -2421,10 +2443,10 @@ paths:
     get:
       operationId: trash
       x-from: local
-      summary: VMs that were removed and still have their disks
+      summary: Lists the VMs in the trash, which have been removed but still have their disks
       responses:
         "200":
-          description: VMs of all nodes
+          description: The VMs on all nodes
           content:
             application/json:
               schema: { type: object, required: [schema, vms], properties: { schema: { type: integer, enum: [1] }, vms: { type: array, items: { $ref: '#/components/schemas/Vm' } } } }
@@ -2435,9 +2457,9 @@ paths:
     delete:
       operationId: trash_purge
       x-from: members
-      summary: Deletes its disk permanently
+      summary: Permanently deletes the disk of a VM in the trash
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: of this node }
+        - { name: node, in: query, schema: { type: string }, description: The node whose trash contains the VM }
       responses:
         "200":
           description: Deleted
@@ -2451,14 +2473,14 @@ paths:
     post:
       operationId: trash_restore
       x-from: members
-      summary: Brings it back, stopped
-      description: The error is `exists` if another VM, or a request under way, has the name.
+      summary: Restores a VM from the trash, leaving it stopped
+      description: Fails with `exists` if the name is used by another VM or by a request in progress.
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: of this node }
+        - { name: node, in: query, schema: { type: string }, description: The node whose trash contains the VM }
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { name: { type: string, description: a new name } } }
+            schema: { type: object, properties: { name: { type: string, description: A new name } } }
       responses:
         "200":
           description: The VM
@@ -2470,10 +2492,10 @@ paths:
     post:
       operationId: vms_off
       x-from: local
-      summary: Shuts down all VMs of this machine; they start again with ppn-node
+      summary: Shuts down all VMs on this machine. They start again the next time ppn-node starts
       responses:
         "200":
-          description: The last one is off
+          description: All the VMs are off
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2482,14 +2504,14 @@ paths:
     post:
       operationId: placement
       x-from: local
-      summary: Where a VM would go, and why not elsewhere
+      summary: Shows where a VM would be placed, and why other nodes would not be chosen
       requestBody:
         content:
           application/json:
             schema: { $ref: '#/components/schemas/Run' }
       responses:
         "200":
-          description: Best first, then those that do not fit
+          description: Suitable nodes, best first, followed by unsuitable nodes
           content:
             application/json:
               schema: { type: object, required: [schema, nodes], properties: { schema: { type: integer, enum: [1] }, nodes: { type: array, items: { $ref: '#/components/schemas/Row' } } } }
@@ -2498,10 +2520,10 @@ paths:
     get:
       operationId: joins
       x-from: local
-      summary: Machines that ask to join
+      summary: Lists the machines that are asking to join
       responses:
         "200":
-          description: Waiting requests
+          description: The pending requests
           content:
             application/json:
               schema: { type: object, required: [schema, joins], properties: { schema: { type: integer, enum: [1] }, joins: { type: array, items: { $ref: '#/components/schemas/Join' } } } }
@@ -2516,7 +2538,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: relay adds that right }, relay: { type: boolean, default: false, description: adds the right relay to the others }, replaces: { type: string, description: "name or fingerprint of the identity that the machine had; it gets its VMs" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, relay: { type: boolean, default: false, description: Grant the `relay` permission in addition to the others }, replaces: { type: string, description: "The name or fingerprint of the machine's previous identity, whose VMs it inherits" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: Admitted
@@ -2530,7 +2552,7 @@ paths:
     post:
       operationId: join_deny
       x-from: local
-      summary: Refuses a machine (needs the admin key)
+      summary: Rejects a machine's request to join (needs the admin key)
       responses:
         "200":
           description: Denied
@@ -2542,23 +2564,23 @@ paths:
     post:
       operationId: invite
       x-from: local
-      summary: Makes a token (needs the admin key)
+      summary: Creates an invite token (needs the admin key)
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: relay adds that right }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "how long it is a member unless a seal renews it; absent: for ever" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: The token, shown once
           content:
             application/json:
-              schema: { type: object, properties: { schema: { type: integer }, id: { type: string, description: "fingerprint of its key, as ppn invites and the log call it" }, token: { type: string }, uses: { type: integer }, expires_unix_ms: { type: integer } } }
+              schema: { type: object, properties: { schema: { type: integer }, id: { type: string, description: "The fingerprint of the invite's key, as shown by `ppn invites` and in the admission log" }, token: { type: string }, uses: { type: integer }, expires_unix_ms: { type: integer } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/labels:
     patch:
       operationId: labels
       x-from: local
-      summary: Sets labels of this node, null removes
+      summary: Sets labels on this node. A null value removes a label
       requestBody:
         content:
           application/json:
@@ -2574,10 +2596,10 @@ paths:
     post:
       operationId: rekey
       x-from: local
-      summary: Gives this node a new WireGuard key
+      summary: Replaces this node's WireGuard key
       responses:
         "200":
-          description: The log names the new key; the device changes to it a second later
+          description: The new key is in the admission log. The network interface switches to it one second later
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2586,10 +2608,10 @@ paths:
     post:
       operationId: leave
       x-from: local
-      summary: Tells the others that this node leaves
+      summary: Notifies the other members that this node is leaving
       responses:
         "200":
-          description: Left
+          description: The node has left
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2598,10 +2620,10 @@ paths:
     get:
       operationId: log
       x-from: local
-      summary: The signed log of admissions
+      summary: Returns the signed admission log
       responses:
         "200":
-          description: Parents before children
+          description: The entries, with parents before their children
           content:
             application/json:
               schema: { type: object, required: [schema, entries], properties: { schema: { type: integer }, entries: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
@@ -2610,7 +2632,7 @@ paths:
     get:
       operationId: log_export
       x-from: local
-      summary: The signed entries as bytes
+      summary: Exports the signed log entries in binary form
       responses:
         "200":
           description: See docs/internals/PROTOCOL.md
@@ -2622,8 +2644,8 @@ paths:
     post:
       operationId: admin_key
       x-from: local
-      summary: Makes this node's admin key, unless it has one
-      description: The key has no power until the log names it. Refused on a node that is rented or may not operate.
+      summary: Creates an admin key on this node, unless it already has one
+      description: The key has no authority until it is added to the admission log. Refused on a node that is rented or does not have the `operate` permission.
       responses:
         "200":
           description: The key
@@ -2634,19 +2656,19 @@ paths:
                 required: [schema, key]
                 properties:
                   schema: { type: integer }
-                  key: { type: string, description: its public half in hex }
+                  key: { type: string, description: The public key in hex }
         default: { $ref: '#/components/responses/Failure' }
   /v1/log/latest:
     post:
       operationId: log_latest
       x-from: local
-      summary: Waits until this log was compared with another member's since the start
-      description: Before that the admin key of this node signs nothing. Refused after 8 seconds without another member.
+      summary: Waits until this node has compared its admission log with another member's at least once since starting
+      description: This node's admin key does not sign anything until the logs have been compared. The request is refused if no other member is reached within 8 seconds.
       parameters:
-        - { name: force, in: query, schema: { type: boolean }, description: "no other member is left: go by this log" }
+        - { name: force, in: query, schema: { type: boolean }, description: "Treat this node's log as the latest, because no other member remains" }
       responses:
         "200":
-          description: This log is the latest
+          description: This node's log is up to date
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2671,10 +2693,10 @@ paths:
     get:
       operationId: images
       x-from: local
-      summary: All images
+      summary: Lists all images
       responses:
         "200":
-          description: Of all alive nodes
+          description: The images on all online nodes
           content:
             application/json:
               schema: { type: object, required: [schema, images], properties: { schema: { type: integer, enum: [1] }, images: { type: array, items: { $ref: '#/components/schemas/Image' } } } }
@@ -2685,21 +2707,21 @@ paths:
     put:
       operationId: image_put
       x-from: local
-      summary: Adds an image; the body is the file
+      summary: Adds an image from the file in the request body
       description: |
-        Takes qcow2 and raw; `ppn image add` converts other formats. A file of another kind may be refused while the body
-        is still being sent, with `Connection: close`.
+        Accepts qcow2 and raw images. `ppn image add` converts other formats. A file in another format may be refused
+        with `Connection: close` while the body is still being sent.
       parameters:
-        - { name: sha256, in: query, schema: { type: string }, description: the file must have it }
-        - { name: firmware, in: query, schema: { type: string, enum: [bios, uefi] }, description: "default: the stored mark, else found from the disk" }
-        - { name: boot, in: query, schema: { type: string, enum: [unchecked] }, description: take a disk that seems unable to boot }
+        - { name: sha256, in: query, schema: { type: string }, description: The checksum that the file must match }
+        - { name: firmware, in: query, schema: { type: string, enum: [bios, uefi] }, description: "Defaults to the stored setting, or is detected from the disk if there is none" }
+        - { name: boot, in: query, schema: { type: string, enum: [unchecked] }, description: Accept a disk that does not appear to be bootable }
       requestBody:
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: Progress lines, then image or error
+          description: Progress lines, followed by `image` or `error`
           content:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Line' }
@@ -2707,7 +2729,7 @@ paths:
     delete:
       operationId: image_remove
       x-from: local
-      summary: Removes it from this node
+      summary: Removes an image from this node
       responses:
         "200":
           description: Removed
@@ -2721,11 +2743,11 @@ paths:
     post:
       operationId: image_fetch
       x-from: local
-      summary: Copies it from another node to this one
-      description: It goes on after a cut or a restart of the other node, and gives up after 10 minutes without progress. A repeated request continues where the last one stopped.
+      summary: Copies an image from another node to this node
+      description: The transfer resumes after a dropped connection or a restart of the other node, and fails after 10 minutes without progress. A repeated request continues where the previous one stopped.
       responses:
         "200":
-          description: Progress lines, then image or error
+          description: Progress lines, followed by `image` or `error`
           content:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Line' }
@@ -2734,10 +2756,10 @@ paths:
     get:
       operationId: tasks
       x-from: members
-      summary: The tasks of the pool that this node may see; each node remembers its last 100 finished ones
+      summary: Lists the pool's tasks that this node may see. Each node keeps its last 100 finished tasks
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
-        - { name: unfinished, in: query, schema: { type: boolean }, description: leave out those that have ended }
+        - { name: node, in: query, schema: { type: string }, description: "Query only the node with this name, fingerprint or ID" }
+        - { name: unfinished, in: query, schema: { type: boolean }, description: Omit finished tasks }
       responses:
         "200":
           description: The tasks, and the names of the nodes that did not answer
@@ -2751,10 +2773,10 @@ paths:
     get:
       operationId: task
       x-from: members
-      summary: One task, on whichever node it is
+      summary: Returns a task from any node
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
-        - { name: follow, in: query, schema: { type: boolean }, description: "answer with lines (application/x-ndjson), each with \"task\": now, after changes, and at its end" }
+        - { name: node, in: query, schema: { type: string }, description: "Query only the node with this name, fingerprint or ID" }
+        - { name: follow, in: query, schema: { type: boolean }, description: 'Stream lines (application/x-ndjson) that each contain "task". A line is sent immediately, after changes, and when the task finishes' }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2762,10 +2784,10 @@ paths:
     get:
       operationId: alerts
       x-from: local
-      summary: The channels for alerts, without their secrets
+      summary: Lists the alert channels, without their secrets
       responses:
         "200":
-          description: A channel that this node does not get has only `name` and `private`
+          description: The channels. A channel that is not shared with this node has only `name` and `private`
           content:
             application/json:
               schema:
@@ -2773,9 +2795,9 @@ paths:
                 required: [schema, alerts, trusted_count, untrusted]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  trusted_count: { type: integer, description: members that get private channels }
-                  untrusted: { type: array, items: { type: string }, description: the names of the others }
-                  conditions: { type: array, items: { type: object, properties: { kind: { type: string }, name: { type: string } } }, description: "what this node would tell if it lasted, also without a channel" }
+                  trusted_count: { type: integer, description: The number of members that receive private channels }
+                  untrusted: { type: array, items: { type: string }, description: The names of the members that do not receive private channels }
+                  conditions: { type: array, items: { type: object, properties: { kind: { type: string }, name: { type: string } } }, description: The conditions that this node would report if they persisted. They are listed even if there is no channel }
                   alerts:
                     type: array
                     items:
@@ -2785,18 +2807,18 @@ paths:
                         name: { type: string }
                         private: { type: boolean }
                         type: { type: string, enum: [mail, ntfy, webhook] }
-                        where: { type: string, description: "for people: recipient and server" }
+                        where: { type: string, description: "The recipient and server, in human-readable form" }
                         silent_after_s: { type: integer }
-                        last_try: { type: object, description: 'unix_ms, node, and error, which is "" after a success' }
-                        open: { type: array, items: { type: object }, description: "told and not over: kind, name, text, told_unix_ms" }
+                        last_try: { type: object, description: 'Contains `unix_ms`, `node` and `error`, which is "" after a successful attempt' }
+                        open: { type: array, items: { type: object }, description: "Alerts that have been sent and are not yet resolved, each with `kind`, `name`, `text` and `told_unix_ms`" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/alerts/{channel}:
     parameters:
-      - { name: channel, in: path, required: true, schema: { type: string }, description: "small letters, digits and dashes" }
+      - { name: channel, in: path, required: true, schema: { type: string }, description: "The channel name, made up of lowercase letters, digits and hyphens" }
     put:
       operationId: alert_add
       x-from: local
-      summary: Adds a channel for the whole pool; only on a node with `operate` that is not rented; 409 if the name is taken
+      summary: Adds an alert channel for the whole pool. This node must have `operate` and not be rented. Fails with 409 if the name is taken
       requestBody:
         content:
           application/json:
@@ -2804,22 +2826,22 @@ paths:
               type: object
               required: [channel]
               properties:
-                private: { type: boolean, description: "only nodes with `operate` that are not rented get it" }
+                private: { type: boolean, description: Share the channel only with nodes that have `operate` and are not rented }
                 channel:
                   type: object
                   required: [type, url]
                   properties:
                     type: { type: string, enum: [mail, ntfy, webhook] }
-                    url: { type: string, description: "http or https; for mail smtp://HOST:PORT (STARTTLS) or smtps://HOST:PORT" }
-                    secret: { type: string, description: "the password for mail, or a bearer token" }
-                    to: { type: string, description: needed for mail }
-                    from: { type: string, description: needed for mail }
+                    url: { type: string, description: "An http or https URL. For mail, use smtp://HOST:PORT (STARTTLS) or smtps://HOST:PORT" }
+                    secret: { type: string, description: "The password for mail, or a bearer token" }
+                    to: { type: string, description: Required for mail }
+                    from: { type: string, description: Required for mail }
                     user: { type: string }
-                    ca: { type: string, description: "PEM, in place of the system's authorities" }
+                    ca: { type: string, description: PEM certificates to use instead of the system's certificate authorities }
                     silent_after_s: { type: integer, minimum: 5, maximum: 604800, default: 600 }
       responses:
         "200":
-          description: It is on this node's disk
+          description: The channel has been saved to this node's disk
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2827,7 +2849,7 @@ paths:
     delete:
       operationId: alert_remove
       x-from: local
-      summary: Removes a channel; only on a node with `operate` that is not rented
+      summary: Removes an alert channel. This node must have `operate` and not be rented
       responses:
         "200":
           description: Removed
@@ -2837,16 +2859,16 @@ paths:
         default: { $ref: '#/components/responses/Failure' }
   /v1/alerts/{channel}/test:
     parameters:
-      - { name: channel, in: path, required: true, schema: { type: string }, description: "small letters, digits and dashes" }
+      - { name: channel, in: path, required: true, schema: { type: string }, description: "The channel name, made up of lowercase letters, digits and hyphens" }
     post:
       operationId: alert_test
       x-from: members
-      summary: Sends a test message, and waits up to 25 s; it needs `operate`
+      summary: Sends a test message and waits up to 25 s. Requires `operate`
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "the node that sends, unless it is this one" }
+        - { name: node, in: query, schema: { type: string }, description: The node that sends the message. Defaults to this node }
       responses:
         "200":
-          description: The server has taken it
+          description: The server accepted the message
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2857,23 +2879,23 @@ paths:
     post:
       operationId: task_cancel
       x-from: members
-      summary: Asks the task to undo its work, and does not wait; 409 if it has ended or gone too far
+      summary: Asks a task to undo its work, and returns immediately. Fails with 409 if the task has finished or can no longer be cancelled
       parameters:
-        - { name: node, in: query, schema: { type: string }, description: "ask only this node (name, fingerprint or id)" }
+        - { name: node, in: query, schema: { type: string }, description: "Query only the node with this name, fingerprint or ID" }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/tasks/{task}/files:
     parameters:
       - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
-      - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
+      - { name: node, in: query, schema: { type: string }, description: The task's node. Defaults to this node }
     get:
       operationId: task_files
       x-from: members
-      summary: How many bytes of each file an export offers, or an import has; busy while an import waits for its key; 404 once it has all, or has failed
+      summary: Returns how many bytes of each file an export offers or an import has received. Fails with `busy` while an import is waiting for its key, and with 404 once it has received everything or has failed
       responses:
         "200":
-          description: The sizes, by the names of the files
+          description: The sizes, keyed by file name
           content:
             application/json:
               schema: { type: object, required: [schema, files], properties: { schema: { type: integer, enum: [1] }, files: { type: object, additionalProperties: { type: integer } } } }
@@ -2893,15 +2915,15 @@ paths:
     parameters:
       - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
       - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, disk.raw, uefi-vars.fd, tpm.state] } }
-      - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
-      - { name: offset, in: query, schema: { type: integer }, description: "the first byte; at most what task_files gives. For disk.raw at least that, and a multiple of 512: what is skipped is zeros" }
+      - { name: node, in: query, schema: { type: string }, description: The task's node. Defaults to this node }
+      - { name: offset, in: query, schema: { type: integer }, description: "The starting byte, which must not exceed the size reported by task_files. For disk.raw, it must instead be at least that size and a multiple of 512, and skipped bytes are treated as zeros" }
     get:
       operationId: task_file_get
       x-from: local
-      summary: A file of an export. Ask the node that was asked for the export, and for one file at a time
+      summary: Downloads an export file. Request one file at a time, from the node that received the export request
       responses:
         "200":
-          description: Its bytes from the offset on
+          description: The file's contents, starting at `offset`
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -2909,14 +2931,14 @@ paths:
     put:
       operationId: task_file_put
       x-from: local
-      summary: Bytes of a file of an import, from the offset on. Ask the node that was asked for the import, one file at a time
+      summary: Uploads an import file, starting at `offset`. Send one file at a time, to the node that received the import request
       requestBody:
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
       responses:
         "200":
-          description: The bytes of the file that the task has now
+          description: How many bytes of the file the task now has
           content:
             application/json:
               schema: { type: object, required: [schema, size_bytes], properties: { schema: { type: integer, enum: [1] }, size_bytes: { type: integer } } }
@@ -2927,14 +2949,14 @@ paths:
     post:
       operationId: taskAsker
       x-from: members
-      summary: Between nodes. The member that asked for a task names the person, once
+      summary: Used between nodes. The member that requested a task calls this route once to identify the user
       requestBody:
         content:
           application/json:
             schema: { type: object, required: [via, who], properties: { via: { type: string, enum: [cli, web, device] }, who: { type: string } } }
       responses:
         "200":
-          description: It is noted
+          description: The user has been recorded
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2943,12 +2965,12 @@ paths:
     get:
       operationId: history
       x-from: members
-      summary: Who did what, newest first; each node keeps its last 4,096 entries
-      description: 'The person is the user of the socket. The header "PPN-Actor: web:..." only sets `via` to web.'
+      summary: Returns the history of who did what, newest first. Each node keeps its last 4,096 entries
+      description: 'Actions are attributed to the user connected to the socket. The header "PPN-Actor: web:..." only sets `via` to `web`.'
       parameters:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 500, default: 100 } }
-        - { name: before, in: query, schema: { type: integer }, description: only entries before this time_unix_ms }
-        - { name: subject, in: query, schema: { type: string }, description: "the name of a VM, machine, image or device" }
+        - { name: before, in: query, schema: { type: integer }, description: Return only entries whose `time_unix_ms` is before this time }
+        - { name: subject, in: query, schema: { type: string }, description: "The name of a VM, machine, image or device" }
       responses:
         "200":
           description: The entries, and the names of the nodes that did not answer
@@ -2958,17 +2980,17 @@ paths:
         default: { $ref: '#/components/responses/Failure' }
   /v1/devices/{device}/unlock:
     parameters:
-      - { name: device, in: path, required: true, schema: { type: string }, description: "Its whole id" }
+      - { name: device, in: path, required: true, schema: { type: string }, description: The device's full ID }
     post:
       operationId: device_unlock
       x-from: members
-      summary: Lets a device use its right `operate` in a pool with a key
+      summary: Allows a device to use its `operate` permission in a pool that has a pool key
       description: >
-        The node where its tunnel ends stores this. Only an own machine at home that may operate can ask.
-        After the error `busy`, ask again.
+        The change is stored by the node where the device's tunnel ends. The calling machine must have `operate`, be on
+        its home network and not be rented. Retry after a `busy` error.
       responses:
         "200":
-          description: It is on the disk of that node
+          description: The change has been saved to disk on the node where the tunnel ends
           content:
             application/json:
               schema:
@@ -2980,14 +3002,14 @@ paths:
         default: { $ref: '#/components/responses/Failure' }
   /v1/devices/{device}/block:
     parameters:
-      - { name: device, in: path, required: true, schema: { type: string }, description: "Its whole id" }
+      - { name: device, in: path, required: true, schema: { type: string }, description: The device's full ID }
     post:
       operationId: device_block
       x-from: local
-      summary: Locks a lost device out for good, without an admin key
+      summary: Permanently blocks a lost device. No admin key is required
       responses:
         "200":
-          description: It is on the disk of this node, and spreads from there
+          description: The block has been saved to this node's disk, and will propagate to the other nodes
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -2996,10 +3018,10 @@ paths:
     get:
       operationId: passkey
       x-from: local
-      summary: Whether the asking device, which has the right `owner`, has a passkey
+      summary: Checks whether the calling device has a passkey. The device must have the `owner` permission
       responses:
         "200":
-          description: Its state
+          description: The device's passkey status
           content:
             application/json:
               schema: { type: object, required: [schema, exists, may_add], properties: { schema: { type: integer, enum: [1] }, exists: { type: boolean }, may_add: { type: boolean } } }
@@ -3007,7 +3029,7 @@ paths:
     post:
       operationId: passkey_add
       x-from: members
-      summary: Gives the asking device its passkey, once, within a day of its right
+      summary: Registers the calling device's passkey. A device can do this once, within a day of being granted its permission
       requestBody:
         required: true
         content:
@@ -3016,12 +3038,12 @@ paths:
               type: object
               required: [id, public_key]
               properties:
-                id: { type: string, description: the credential's id in hex }
-                public_key: { type: string, description: a SubjectPublicKeyInfo in hex }
-                device: { type: string, description: "its id; set by the member that passes the request on" }
+                id: { type: string, description: The credential's ID in hex }
+                public_key: { type: string, description: A SubjectPublicKeyInfo in hex }
+                device: { type: string, description: "The device's ID, set by the member that forwards the request" }
       responses:
         "200":
-          description: The admin key has signed it
+          description: The passkey has been signed with the admin key
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -3030,7 +3052,7 @@ paths:
     post:
       operationId: passkey_nonce
       x-from: members
-      summary: Begins the approval of a request (docs/internals/passkeys.md)
+      summary: Starts the approval of a request (see docs/internals/passkeys.md)
       requestBody:
         required: true
         content:
@@ -3041,10 +3063,10 @@ paths:
               properties:
                 method: { type: string }
                 target: { type: string }
-                device: { type: string, description: "its id; set by the member that passes the request on" }
+                device: { type: string, description: "The device's ID, set by the member that forwards the request" }
       responses:
         "200":
-          description: A nonce for three minutes, and the id of the passkey
+          description: A nonce that is valid for three minutes, and the passkey's ID
           content:
             application/json:
               schema: { type: object, required: [schema, nonce, id], properties: { schema: { type: integer, enum: [1] }, nonce: { type: string }, id: { type: string } } }
@@ -3066,13 +3088,13 @@ paths:
                 target: { type: string }
                 body: { type: string }
                 nonce: { type: string }
-                authenticator_data: { type: string, description: in hex }
-                client_data: { type: string, description: in hex }
-                signature: { type: string, description: in hex }
-                device: { type: string, description: "its id; set by the member that passes the request on" }
+                authenticator_data: { type: string, description: Hex-encoded }
+                client_data: { type: string, description: Hex-encoded }
+                signature: { type: string, description: Hex-encoded }
+                device: { type: string, description: "The device's ID, set by the member that forwards the request" }
       responses:
         "200":
-          description: The answer to that request. A GET is not carried out, but may then be sent by itself
+          description: The response to the signed request. A GET request is not executed, but may then be sent separately
           content:
             application/json:
               schema: { type: object }
@@ -3081,10 +3103,10 @@ paths:
     get:
       operationId: devices
       x-from: local
-      summary: Phones and laptops without PPN, and what they may do on the page
+      summary: Lists devices (phones and laptops that do not run PPN) and their permissions in the web UI
       responses:
         "200":
-          description: Those that are not removed
+          description: All devices that have not been removed
           content:
             application/json:
               schema:
@@ -3092,7 +3114,7 @@ paths:
                 required: [schema, page, devices]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  page: { type: string, description: "http://pool.ppn, or an address if a VM or machine is called pool" }
+                  page: { type: string, description: "The URL of the web UI. This is http://pool.ppn, or an IP address if a VM or machine is named pool" }
                   devices:
                     type: array
                     items:
@@ -3101,23 +3123,23 @@ paths:
                       properties:
                         name: { type: string }
                         id: { type: string }
-                        node: { type: string, description: "where its tunnel ends; empty: that is no member any more, or nobody serves the VPN" }
-                        vpn: { type: boolean, description: "it uses the pool's VPN, so its node can change" }
+                        node: { type: string, description: "The node where the device's tunnel ends. Empty if that node is no longer a member, or if no node is serving the VPN" }
+                        vpn: { type: boolean, description: "The device uses the pool's VPN, so its node can change" }
                         ipv4: { type: string }
                         ipv6: { type: string }
-                        live: { type: boolean, description: its entry in the log is in force }
+                        live: { type: boolean, description: Whether the device's entry in the admission log is in effect }
                         may: { type: string, enum: [nothing, look, operate, owner] }
-                        blocked: { type: boolean, description: every machine treats it as removed }
-                        person: { type: string, description: "the id of its person; without one it reaches all VMs" }
+                        blocked: { type: boolean, description: Every machine treats the device as removed }
+                        person: { type: string, description: The ID of the person that the device belongs to. A device without a person can reach all VMs }
         default: { $ref: '#/components/responses/Failure' }
   /v1/people:
     get:
       operationId: people
       x-from: local
-      summary: People, and the VMs that their devices reach
+      summary: Lists people and the VMs that their devices can reach
       responses:
         "200":
-          description: By name
+          description: The people, sorted by name
           content:
             application/json:
               schema:
@@ -3130,7 +3152,7 @@ paths:
     post:
       operationId: person_add
       x-from: local
-      summary: Adds a person; the body needs `name`
+      summary: Adds a person. The body must include `name`
       requestBody:
         content:
           application/json:
@@ -3140,11 +3162,11 @@ paths:
         default: { $ref: '#/components/responses/Failure' }
   /v1/people/{person}:
     parameters:
-      - { name: person, in: path, required: true, schema: { type: string }, description: "The id" }
+      - { name: person, in: path, required: true, schema: { type: string }, description: The person's ID }
     post:
       operationId: person_change
       x-from: local
-      summary: Changes a person; what the body leaves out stays
+      summary: Updates a person. Omitted fields keep their values
       requestBody:
         content:
           application/json:
@@ -3155,8 +3177,8 @@ paths:
     delete:
       operationId: person_remove
       x-from: local
-      summary: Removes a person, whose devices then reach nothing
-      description: It does not revoke the devices, which needs an admin key. `ppn person rm` does both.
+      summary: Removes a person, whose devices then lose all access
+      description: The devices are not revoked, because that requires an admin key. `ppn person rm` both removes the person and revokes the devices.
       responses:
         "200": { $ref: '#/components/responses/Person' }
         default: { $ref: '#/components/responses/Failure' }
@@ -3164,10 +3186,10 @@ paths:
     get:
       operationId: me
       x-from: local
-      summary: For the device of a person, through the page, her VMs
+      summary: Lists a person's VMs, when called from their device through the web UI
       responses:
         "200":
-          description: Without those in the trash
+          description: The person's VMs, excluding those in the trash
           content:
             application/json:
               schema:
@@ -3177,8 +3199,8 @@ paths:
                   schema: { type: integer, enum: [1] }
                   id: { type: string }
                   name: { type: string }
-                  locked: { type: boolean, description: she operates nothing until this device is unlocked }
-                  https: { type: boolean, description: this machine also serves the page by HTTPS }
+                  locked: { type: boolean, description: The person cannot operate any VM until this device is unlocked }
+                  https: { type: boolean, description: This machine also serves the web UI over HTTPS }
                   vms:
                     type: array
                     items:
@@ -3188,27 +3210,27 @@ paths:
                         id: { type: string }
                         name: { type: string }
                         state: { type: string }
-                        task: { type: string, description: "the kind of the task that holds it, or empty" }
+                        task: { type: string, description: "The kind of task that has locked the VM, or empty" }
                         ipv4: { type: string }
                         windows: { type: boolean }
                         from_iso: { type: boolean }
-                        reachable: { type: boolean, description: "false: `GET /v1/people` has a `problem` for it" }
+                        reachable: { type: boolean, description: "If false, `GET /v1/people` reports a `problem` for this VM" }
                         operate: { type: boolean }
-                        app: { type: string, description: "the name of its recipe, or empty" }
+                        app: { type: string, description: "The name of the VM's recipe, or empty" }
                         app_url: { type: string }
                         lan_address: { type: string }
                         lan_state: { type: string }
-                        published_address: { type: string, description: the IPv4 address at which its port is published in the LAN }
+                        published_address: { type: string, description: The IPv4 address at which the VM's port is published on the LAN }
                         health: { type: string, enum: [none, starting, ok, failed] }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vpn:
     get:
       operationId: vpn
       x-from: local
-      summary: The VPN, whose devices outlive any one machine
+      summary: Returns the status of the VPN, which keeps devices working if any one machine fails
       responses:
         "200":
-          description: While it is off, and on a machine that is rented or may not operate, it has only the required fields
+          description: Only the required fields are present if the VPN is off, or if this machine is rented or does not have `operate`
           content:
             application/json:
               schema:
@@ -3217,25 +3239,25 @@ paths:
                 properties:
                   schema: { type: integer, enum: [1] }
                   "on": { type: boolean }
-                  node: { type: string, description: "the server; empty until a device connects" }
-                  machines: { type: array, items: { type: string }, description: those that can be the server }
+                  node: { type: string, description: The current VPN server. Empty until a device connects }
+                  machines: { type: array, items: { type: string }, description: The machines that can act as the server }
                   public_key: { type: string }
-                  address: { type: string, description: the floating one in the office }
-                  endpoint: { type: string, description: "HOST:PORT in the settings of new devices" }
-                  router: { type: string, description: "what the router must forward; empty: devices come through none" }
-                  reached: { type: boolean, description: "a device outside the office has come through the router, or none needs to" }
+                  address: { type: string, description: The floating address on the office network }
+                  endpoint: { type: string, description: "The HOST:PORT used in the settings of new devices" }
+                  router: { type: string, description: What the router must forward. Empty if devices do not connect through a router }
+                  reached: { type: boolean, description: "A device outside the office has connected through the router, or no device needs to" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: vpn_change
       x-from: local
-      summary: Sets where devices find the VPN, and switches it on
+      summary: Sets the address at which devices reach the VPN, and turns the VPN on
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                address: { type: string, description: a free IPv4 address in the network of this machine }
+                address: { type: string, description: An unused IPv4 address on this machine's network }
                 endpoint: { type: string, description: "HOST or HOST:PORT of the router" }
       responses:
         "200":
@@ -3247,7 +3269,7 @@ paths:
     delete:
       operationId: vpn_off
       x-from: local
-      summary: Forgets the VPN's key, unless a device uses it
+      summary: Deletes the VPN's key, unless a device uses it
       responses:
         "200":
           description: Done
@@ -3259,7 +3281,7 @@ paths:
     post:
       operationId: vpn_on
       x-from: local
-      summary: Switches the VPN on with a free address, unless it is on
+      summary: Turns the VPN on with an unused address, unless it is already on
       responses:
         "200":
           description: Done
@@ -3271,7 +3293,7 @@ paths:
     get:
       operationId: time_zone
       x-from: local
-      summary: The pool's time zone
+      summary: Returns the pool's time zone
       responses:
         "200":
           description: The zone
@@ -3282,13 +3304,13 @@ paths:
                 required: [schema, zone]
                 properties:
                   schema: { type: integer }
-                  zone: { type: string, description: "empty: each machine goes by its own" }
+                  zone: { type: string, description: "If empty, each machine uses its own time zone" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: set_time_zone
       x-from: local
       summary: Sets or removes the pool's time zone
-      description: An old name such as Asia/Calcutta is stored as the present one. A member without the feature `time-zone` does not follow it.
+      description: An old name such as Asia/Calcutta is converted to the current name. Members without the `time-zone` feature ignore the setting.
       requestBody:
         content:
           application/json:
@@ -3296,7 +3318,7 @@ paths:
               type: object
               required: [zone]
               properties:
-                zone: { type: string, description: "a name from tzdata, or empty for none" }
+                zone: { type: string, description: "A name from tzdata, or empty for none" }
       responses:
         "200":
           description: Done
@@ -3308,10 +3330,10 @@ paths:
     get:
       operationId: https
       x-from: local
-      summary: The pool's certificate authority, and whether devices may use plain HTTP
+      summary: Returns the pool's certificate authority, and whether devices may use plain HTTP
       responses:
         "200":
-          description: As this node knows it
+          description: The current state, as known to this node
           content:
             application/json:
               schema:
@@ -3321,22 +3343,22 @@ paths:
                   schema: { type: integer, enum: [1] }
                   "on": { type: boolean }
                   http: { type: boolean }
-                  vm_command: { type: string, description: "run in a VM, it sets up that VM's certificate" }
+                  vm_command: { type: string, description: A command to run inside a VM to set up its certificate }
                   root:
                     type: object
-                    description: Missing on a machine that is rented or may not operate
+                    description: Absent on a machine that is rented or does not have the `operate` permission
                     required: [name, certificate, sha256, sha1]
                     properties:
                       name: { type: string }
                       certificate: { type: string, description: PEM }
                       sha256: { type: string }
-                      sha1: { type: string, description: the thumbprint that Windows shows }
+                      sha1: { type: string, description: The thumbprint that Windows shows }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: https_settings
       x-from: local
       summary: Switches plain HTTP off or on for devices
-      description: Off is refused while HTTPS is off, or a device that has the page connects through a machine without HTTPS.
+      description: Plain HTTP cannot be turned off while HTTPS is off, or while a device with access to the web UI connects through a machine without HTTPS.
       requestBody:
         content:
           application/json:
@@ -3356,8 +3378,8 @@ paths:
     post:
       operationId: https_on
       x-from: local
-      summary: Makes the certificate authority, unless the pool has one
-      description: Fails with `busy` until this node has heard another own machine since its start.
+      summary: Creates the certificate authority, unless the pool already has one
+      description: After this node starts, the request fails with `busy` until the node has heard from another of the owner's machines.
       responses:
         "200":
           description: Done
@@ -3369,7 +3391,7 @@ paths:
     post:
       operationId: https_new_root
       x-from: local
-      summary: Makes a certificate authority that replaces the present one
+      summary: Replaces the certificate authority with a new one
       responses:
         "200":
           description: Done
@@ -3381,7 +3403,7 @@ paths:
     get:
       operationId: paths
       x-from: members
-      summary: How each machine reaches each other one, as it says itself
+      summary: Returns the network paths that each machine reports to every other machine
       responses:
         "200":
           description: One row for each machine
@@ -3399,7 +3421,7 @@ paths:
                       required: [node, paths]
                       properties:
                         node: { type: string }
-                        silent: { type: boolean, description: "it is down or too old, or this machine has not the right operate" }
+                        silent: { type: boolean, description: "The machine is down or its version is too old, or this node does not have the `operate` permission" }
                         paths:
                           type: array
                           items:
@@ -3415,10 +3437,10 @@ paths:
     get:
       operationId: ownEvents
       x-from: members
-      summary: Between nodes. The task-updated, history and paths-changed of this node alone, and heartbeats
+      summary: Streams heartbeats and this node's own task-updated, history and paths-changed events (used between nodes)
       responses:
         "200":
-          description: One event a line
+          description: One event per line
           content:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Event' }
@@ -3427,18 +3449,19 @@ paths:
     get:
       operationId: events
       x-from: local
-      summary: 'The present state, {"type":"synced"}, then changes'
-      description: A large state is sent as fast as it is read, so changes may come before "synced". Apply all lines in their order.
+      summary: 'Streams the current state, then {"type":"synced"}, then changes as they happen'
+      description: A large state is sent only as fast as the client reads it, so changes may arrive before "synced". Apply all lines in order.
       parameters:
         - name: all
           in: query
           schema: { type: boolean }
           description: |
-            Also: heartbeat (every 5 s), status and what-if (before "synced", and after changes), node-removed, paths-changed,
-            history, and task-updated of all nodes, with progress. A reader that is 384 KiB behind gets "overrun".
+            Also send these events: heartbeat (every 5 s), status and what-if (before "synced" and after changes),
+            node-removed, paths-changed, history, and task-updated for all nodes, including progress. A client that
+            falls 384 KiB behind receives "overrun".
       responses:
         "200":
-          description: One event a line
+          description: One event per line
           content:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Event' }
@@ -3447,43 +3470,48 @@ components:
   parameters:
     who:
       { name: who, in: path, required: true, schema: { type: string },
-        description: "name, fingerprint xxxx-xxxx-xxxx-xxxx, or id (64 hexadecimal digits)" }
-    vm: { name: vm, in: path, required: true, schema: { type: string }, description: name or id }
-    snapshot: { name: snapshot, in: path, required: true, schema: { type: string }, description: name }
-    backup: { name: backup, in: path, required: true, schema: { type: string }, description: the whole id }
-    place: { name: place, in: query, schema: { type: string }, description: "its key; without it, the only place" }
-    path: { name: path, in: query, schema: { type: string, default: / }, description: "in the guest, of names as a listing has them" }
-    search: { name: search, in: query, schema: { type: string }, description: "only names that contain this, in any case; at most 80 bytes" }
-    unreadable: { name: unreadable, in: query, schema: { type: boolean }, description: lists what a download of the path would lack }
-    wait: { name: wait, in: query, schema: { type: boolean, default: true }, description: "false: behind a download or another disk, the error is busy" }
-    recursive: { name: recursive, in: query, schema: { type: boolean }, description: "search all folders below, for at most 1,000 hits or 2 minutes" }
-    into: { name: into, in: query, schema: { type: string }, description: "for put-back: the id of the receiving VM's key in hex, or zeros. The answer is a tar with paths relative to the app's data" }
-    prefix: { name: prefix, in: query, schema: { type: string }, description: "with into: where the data of a recipe without `data` now lies below the app's data" }
-    skip: { name: skip, in: query, schema: { type: integer, default: 0 }, description: "how many unreadable entries an archive may lack; one more is an error" }
-    zip: { name: zip, in: query, schema: { type: boolean }, description: a folder comes as a ZIP file instead of a tar archive }
-    image: { name: image, in: path, required: true, schema: { type: string }, description: name }
+        description: "The node's name, fingerprint (xxxx-xxxx-xxxx-xxxx) or ID (64 hexadecimal digits)" }
+    vm: { name: vm, in: path, required: true, schema: { type: string }, description: The VM's name or ID }
+    snapshot: { name: snapshot, in: path, required: true, schema: { type: string }, description: The snapshot's name }
+    backup: { name: backup, in: path, required: true, schema: { type: string }, description: The backup's full ID }
+    place: { name: place, in: query, schema: { type: string }, description: The backup destination's key. Optional if the pool has only one destination }
+    path: { name: path, in: query, schema: { type: string, default: / }, description: "A path in the guest, using names as they appear in a file listing" }
+    search: { name: search, in: query, schema: { type: string }, description: "Return only names that contain this text, ignoring case. At most 80 bytes" }
+    unreadable: { name: unreadable, in: query, schema: { type: boolean }, description: List the entries that would be missing from a download of the path }
+    wait: { name: wait, in: query, schema: { type: boolean, default: true }, description: "If false, fail with `busy` instead of waiting for a download or for work on another disk" }
+    recursive: { name: recursive, in: query, schema: { type: boolean }, description: "Search all subfolders, stopping after 1,000 matches or 2 minutes" }
+    into: { name: into, in: query, schema: { type: string }, description: "Used by put-back. The ID of the receiving VM's key in hex, or zeros. The response is a tar archive with paths relative to the app's data folder" }
+    prefix: { name: prefix, in: query, schema: { type: string }, description: Used with `into` for data from a recipe without `data`. Gives the current location of that data within the app's data folder }
+    skip: { name: skip, in: query, schema: { type: integer, default: 0 }, description: The maximum number of unreadable entries to omit from an archive. Exceeding it causes an error }
+    zip: { name: zip, in: query, schema: { type: boolean }, description: Download a folder as a ZIP file instead of a tar archive }
+    image: { name: image, in: path, required: true, schema: { type: string }, description: The image's name }
     minutes: { name: minutes, in: query, schema: { type: integer, minimum: 1, maximum: 1440, default: 1440 } }
   responses:
     GuestFiles:
       description: |
-        What the path leads to, with "name", "type" (folder, file, link, other or damaged), "size_bytes", "modified_unix_ms"
-        and "mode". A folder also has "files", each with those fields and a link with "target", and "omitted", the number
-        of entries beyond 10,000. In a name, U+EF00 + N stands for the byte N of a control character, also a bidirectional one,
-        or of what is no UTF-8. An entry that would not come back whole has "message" and "problem": damaged, volume, cloud,
-        deduplicated, reparse_point, encrypted, system_file or too_long. With unreadable=true, "unreadable" replaces "files": up to 100,000
-        such entries at any depth, each with "path". Bytes that cannot be read are known only after a download has failed.
-        With recursive=true each hit has "path", and "incomplete" says that the search ended early. "data" is the folder of an app's data.
-        A damaged file system is the error "corrupt".
+        The entry at the path, with "name", "type" (folder, file, link, other or damaged), "size_bytes",
+        "modified_unix_ms" and "mode". A folder also has "files" and "omitted", the number of entries beyond the first
+        10,000. Each item in "files" has the same basic fields, and a link also has "target". In names, U+EF00 + N
+        represents a byte with the value N that is invalid UTF-8 or part of a control character, including bidirectional
+        controls.
+
+        An entry that cannot be fully restored has "message" and "problem": damaged, volume, cloud, deduplicated,
+        reparse_point, encrypted, system_file or too_long. With unreadable=true, "files" is replaced by "unreadable",
+        which lists up to 100,000 such entries at any depth, each with "path". Unreadable bytes within a file are
+        detected only after a download has failed.
+
+        With recursive=true, each match has "path", and "incomplete" indicates that the search ended early. "data" is an
+        app's data folder. A damaged file system causes the error "corrupt".
       content:
         application/json:
           schema: { type: object, required: [schema, name, type] }
     GuestDownload:
-      description: The file, or an archive of what is in the folder. After a failure on the way, the connection is cut.
+      description: The file, or an archive of the folder's contents. If an error occurs during the transfer, the connection is closed.
       content:
         application/octet-stream:
           schema: { type: string, format: binary }
     Person:
-      description: The change is on the disk of this node
+      description: The change has been saved to this node's disk
       content:
         application/json:
           schema:
@@ -3503,7 +3531,7 @@ components:
         application/json:
           schema: { type: object, required: [schema, notes], properties: { schema: { type: integer, enum: [1] }, notes: { type: string } } }
     Day:
-      description: One value a minute, oldest first; the last is the present minute
+      description: One value per minute, oldest first. The last value is for the current minute
       content:
         application/json:
           schema:
@@ -3516,21 +3544,21 @@ components:
               cpus: { type: integer }
               memory_total_bytes: { type: integer }
               disk_total_bytes: { type: integer }
-              time: { type: array, items: { type: integer }, description: "the start of each minute, in seconds since 1970" }
+              time: { type: array, items: { type: integer }, description: "The start of each minute, in seconds since 1970" }
               columns:
                 type: object
-                description: the fields of Figures from cpu_percent on; for a machine also temperature_celsius and battery_percent
-                additionalProperties: { type: array, items: { type: number, nullable: true }, description: null is a gap }
+                description: The fields of Figures from `cpu_percent` onwards. Machines also have `temperature_celsius` and `battery_percent`
+                additionalProperties: { type: array, items: { type: number, nullable: true }, description: A null value marks a gap in the data }
     Task:
-      description: The task, once it is on the disk of its node
+      description: The task, after it has been saved to its node's disk
       content:
         application/json:
           schema: { type: object, required: [schema, task], properties: { schema: { type: integer, enum: [1] }, task: { $ref: '#/components/schemas/Task' } } }
     Failure:
       description: |
-        400 invalid; 403 unauthorized, signature, permission; 404 not_found; 409 exists, conflict,
-        stale, refused, cancelled; 413 too_big; 500 io, read_only, corrupt, no_memory; 501 unsupported, version;
-        502 unreachable, closed; 503 busy, full, no_candidate; 504 timeout; 507 no_space
+        An error. The HTTP status depends on the error code: 400 invalid; 403 unauthorized, signature, permission; 404
+        not_found; 409 exists, conflict, stale, refused, cancelled; 413 too_big; 500 io, read_only, corrupt, no_memory;
+        501 unsupported, version; 502 unreachable, closed; 503 busy, full, no_candidate; 504 timeout; 507 no_space.
       content:
         application/json:
           schema:
@@ -3545,7 +3573,7 @@ components:
       properties:
         id: { type: string }
         name: { type: string }
-        devices: { type: array, items: { type: string }, description: their names }
+        devices: { type: array, items: { type: string }, description: The names of the person's devices }
         vms:
           type: array
           items:
@@ -3555,39 +3583,39 @@ components:
               id: { type: string }
               name: { type: string }
               operate: { type: boolean }
-              problem: { type: string, description: why her devices do not reach it now }
+              problem: { type: string, description: Why the person's devices cannot currently reach the VM }
     PersonChange:
       type: object
       properties:
-        name: { type: string, description: "one line, at most 63 bytes" }
-        vms: { type: array, maxItems: 64, items: { type: string }, description: "names or ids; it replaces the list" }
-        operate: { type: array, maxItems: 64, items: { type: string }, description: "likewise; she reaches these too" }
+        name: { type: string, description: "One line, at most 63 bytes" }
+        vms: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of the VMs that the person can reach. Replaces the existing list }
+        operate: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of the VMs that the person can operate as well as reach. Replaces the existing list }
     Error:
       type: object
       required: [code, message]
       properties:
-        code: { type: string, description: one of the words above }
-        message: { type: string, description: "what happened and what to do next, for people" }
-        field: { type: string, description: "of an app's action: the field that is wrong" }
-        cause_code: { type: string, description: "a stable word, where a program needs more than the code" }
+        code: { type: string, description: One of the codes listed for the Failure response }
+        message: { type: string, description: A human-readable explanation of what happened and what to do next }
+        field: { type: string, description: "The invalid field, for an error from an app's action" }
+        cause_code: { type: string, description: A stable identifier for programs that need more detail than `code` provides }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
     Advice:
       type: object
-      description: A field X_advice has what the sentence in the field X advises.
+      description: A field named X_advice contains the advice from the text in field X, in machine-readable form.
       properties:
-        cause_code: { type: string, description: "such as frozen or copy-cannot-start" }
+        cause_code: { type: string, description: A code such as `frozen` or `copy-cannot-start` }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
     Step:
       type: object
-      description: Something that the owner can do. As `other` it is what to do instead of `next`, or after it.
+      description: An action that the owner can take. A step in `other` is an alternative or a follow-up to the step in `next`.
       required: [action, arguments, command]
       properties:
-        action: { type: string, description: "a stable word, such as takeover; later versions add more" }
-        arguments: { type: object, additionalProperties: { type: string }, description: "such as node or vm; one that the owner has to choose is missing" }
-        command: { type: string, description: the step as the text beside it gives it }
-        without_shell: { type: string, description: "the key on a machine's screen, or the place on the page; missing if the step needs a terminal" }
+        action: { type: string, description: "A stable identifier, such as `takeover`. Later versions may add more" }
+        arguments: { type: object, additionalProperties: { type: string }, description: Arguments such as `node` or `vm`. Any that the owner has to choose are omitted }
+        command: { type: string, description: The step as it appears in the accompanying text }
+        without_shell: { type: string, description: "The key to press on a machine's screen, or where to go in the web UI. Absent if the step requires a terminal" }
     Figures:
       type: object
       required: [id, name, status, cpus, memory_total_bytes, disk_total_bytes]
@@ -3597,15 +3625,15 @@ components:
         status:
           type: string
           enum: [ok, waiting, silent, old, hidden]
-          description: "of its machine. waiting: for its first answer; silent: the values are its last; old: it needs an upgrade; hidden: this node lacks `operate`"
+          description: "The machine's reporting status: `waiting` (no response yet), `silent` (these are the last known values), `old` (it needs an upgrade) or `hidden` (this node does not have `operate`)"
         age_ms: { type: integer }
         window_ms: { type: integer }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
         disk_total_bytes: { type: integer }
-        cpu_percent: { type: number, description: "of all its cpus, 0 to 100" }
-        memory_used_bytes: { type: integer, description: of a VM what it takes of its machine; that may exceed the total }
-        disk_used_bytes: { type: integer, description: likewise }
+        cpu_percent: { type: number, description: "Usage across all CPUs, from 0 to 100" }
+        memory_used_bytes: { type: integer, description: "For a VM, the memory that it uses on its machine, which may exceed the total" }
+        disk_used_bytes: { type: integer, description: "For a VM, the disk space that it uses on its machine, which may exceed the total" }
         disk_read_bytes_per_s: { type: integer }
         disk_write_bytes_per_s: { type: integer }
         network_receive_bytes_per_s: { type: integer }
@@ -3614,27 +3642,27 @@ components:
       type: object
       required: [vm, vm_id, domain, port, vm_port, protocol, node, lan_only, addresses, problem]
       properties:
-        vm: { type: string, description: "its name; empty where this machine may not see it" }
+        vm: { type: string, description: "The VM's name, or empty if this machine is not allowed to see it" }
         vm_id: { type: string }
-        domain: { type: string, description: "empty: a port" }
+        domain: { type: string, description: Empty if the entry is a port rather than a domain }
         port: { type: integer }
         vm_port: { type: integer }
         protocol: { type: string, enum: [tcp, udp] }
-        node: { type: string, description: "that answers now; empty: none" }
-        lan_only: { type: boolean, description: only clients in that network get an answer }
-        addresses: { type: array, items: { type: string }, description: "where people find it, the public ones first" }
-        problem: { type: string, description: "why it does not answer; empty: it does" }
+        node: { type: string, description: "The node that currently serves the port, or empty if there is none" }
+        lan_only: { type: boolean, description: Only clients on the same LAN can connect }
+        addresses: { type: array, items: { type: string }, description: "The addresses that clients connect to, with public addresses first" }
+        problem: { type: string, description: "Why the port is not responding, or empty if it is working" }
         problem_advice: { $ref: '#/components/schemas/Advice' }
-        signer_id: { type: string, description: "the id of the node on which it was published; it may be no member now" }
+        signer_id: { type: string, description: "The ID of the node on which the port was published, which may no longer be a member" }
     Done:
       type: object
       properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } }
     CopyWarning:
       type: string
-      description: The VM is changed, but its copy lacks that, so a takeover could undo it. The answer has waited for the copy for up to 12 s.
+      description: The VM was changed, but the change has not reached its replica, so a failover could undo it. The request waits up to 12 s for the replica before returning this warning.
     Effect:
       type: object
-      description: The worst entry of /v1/what-if/{who}, which the sentence tells of
+      description: "The most serious entry from /v1/what-if/{who}, which `sentence` describes"
     PowerCut:
       type: object
       description: Why the machine may stay off after a long power cut. It does not affect `safe`
@@ -3648,8 +3676,9 @@ components:
       type: string
       default: host,operate
       description: >-
-        words with commas between them, or none. host: it runs VMs that others ask for; operate: its people handle all VMs;
-        relay: it may relay for others; rented: no right, somebody else provides the machine and can read it
+        A comma-separated list of permissions, or `none`. `host` lets the machine run VMs that others request, `operate`
+        lets its users manage all VMs, and `relay` lets it relay traffic for others. `rented` is not a permission: it
+        marks a machine that a third party provides and can read.
     Labels: { type: object, maxProperties: 16, additionalProperties: { type: string, maxLength: 63 } }
     Member:
       type: object
@@ -3659,51 +3688,51 @@ components:
         name: { type: string }
     Run:
       type: object
-      description: It needs `image` or `iso`.
+      description: Either `image` or `iso` is required.
       properties:
-        id: { type: string, format: uuid, description: "chosen by the client (version 7): the same id never makes a second VM. Not needed for /v1/placement" }
-        fresh: { type: boolean, description: the id was made for this very request }
+        id: { type: string, format: uuid, description: A version 7 UUID chosen by the client. Reusing an ID never creates a second VM. Not required for /v1/placement }
+        fresh: { type: boolean, description: The ID was newly generated for this request }
         image: { type: string }
         name: { type: string }
-        group: { type: string, description: "VMs of one group reach each other, and no others. Missing, or `default`: the default group. The VM's own id: no other VM" }
+        group: { type: string, description: A VM can reach only the VMs in its own group. Omit this field or use `default` for the default group. Use the VM's own ID to isolate it from all other VMs }
         memory_bytes: { type: integer, default: 1073741824, minimum: 16777216 }
         vcpus: { type: integer, default: 1, minimum: 1, maximum: 64 }
-        disk_bytes: { type: integer, default: 0, description: "0: 20 GiB, less where the node has little room, and never less than the image" }
+        disk_bytes: { type: integer, default: 0, description: "If 0, the disk is 20 GiB, or smaller if the node is low on disk space, but never smaller than the image" }
         user: { type: string, default: ppn }
-        password_hash: { type: string, description: "For the console, as crypt(5) writes it" }
-        ssh_keys: { type: array, maxItems: 8, items: { type: string, maxLength: 1024 }, description: "One public key each; one that is cut off is refused" }
+        password_hash: { type: string, description: "The hash of the console password, in crypt(5) format" }
+        ssh_keys: { type: array, maxItems: 8, items: { type: string, maxLength: 1024 }, description: One public key per item. Truncated keys are rejected }
         user_data: { type: string, description: "cloud-init user data; at most 64 KiB" }
-        user_data_base64: { type: string, description: the same for bytes that are no UTF-8 }
+        user_data_base64: { type: string, description: "The same as `user_data`, base64-encoded, for data that is not valid UTF-8" }
         node: { type: string }
         labels: { $ref: '#/components/schemas/Labels' }
-        private: { type: boolean, default: false, description: never on a rented machine }
+        private: { type: boolean, default: false, description: The VM is never placed on a rented machine }
         allow_emulation: { type: boolean, default: false }
-        firmware: { type: string, enum: [bios, uefi], description: "default: the image's" }
-        tpm: { type: boolean, description: "a TPM 2.0, for life" }
-        encrypted: { type: boolean, description: "default: the pool's. Then `copy` is any unless it is given, or the VM is private" }
-        sealed: { type: boolean, default: false, description: "encrypted with a key that only sealed machines get, for life" }
-        isolation_min: { anyOf: [{ $ref: '#/components/schemas/Isolation' }, { type: string, enum: [sealed], description: "the same as `sealed`" }] }
+        firmware: { type: string, enum: [bios, uefi], description: Defaults to the image's firmware }
+        tpm: { type: boolean, description: Give the VM a TPM 2.0. This setting is permanent }
+        encrypted: { type: boolean, description: "Defaults to the pool's setting. For an encrypted VM that is not private, `copy` defaults to `any`" }
+        sealed: { type: boolean, default: false, description: Encrypt the VM with a key that only sealed machines receive. This setting is permanent }
+        isolation_min: { anyOf: [{ $ref: '#/components/schemas/Isolation' }, { type: string, enum: [sealed], description: The same as `sealed` }] }
         cpu_type: { $ref: '#/components/schemas/CpuType' }
-        app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
-        app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
-        update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
-        network: { type: boolean, default: true, description: 'false: no network card' }
-        restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
-        copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
-        copy_on: { type: string, description: "the only node for the copy; empty: any" }
-        copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
-        restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
-        sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
-        no_backup: { type: boolean, description: the pool's schedule leaves it out }
-        iso: { type: string, description: "an image of the format iso, as its CD. Without `image` the disk is empty, and the default memory is 2 GiB. Such a VM takes no keys, password or user data" }
-        iso2: { type: string, description: a second CD }
-        windows: { type: boolean, default: false, description: "a SATA disk, e1000e cards, CD drives, local time, and with UEFI firmware for Secure Boot. The defaults become 4 GiB, 2 CPUs, a TPM, and with `iso` a disk of 64 GiB" }
-        lan: { type: boolean, default: false, description: a second card in the node's LAN }
-        wait_ready: { type: boolean, default: false, description: 'answer after the first boot. It is an error if before that the VM gets a `problem`, stops or is removed, or its node is lost' }
+        app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+        app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
+        update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+        network: { type: boolean, default: true, description: "If false, the VM has no network interface" }
+        restart: { type: string, enum: [always, never], default: always, description: Whether to restart the VM after a crash or a power cut }
+        copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
+        copy_on: { type: string, description: "The only node that may store the replica, or empty for any node" }
+        copy_every_s: { type: integer, description: "The interval between replica updates. If 0, it depends on the power source and connection speed" }
+        restart_elsewhere: { type: boolean, description: Automatically start the VM from its replica if its machine fails }
+        sync: { type: boolean, description: "Synchronous replication, in which each flush waits for the replica. Turning replication off also turns this off" }
+        no_backup: { type: boolean, description: Exclude the VM from the pool's backup schedule }
+        iso: { type: string, description: "An image in `iso` format to insert as a CD. Without `image`, the disk starts empty, memory defaults to 2 GiB, and the VM does not accept keys, a password or user data" }
+        iso2: { type: string, description: A second CD }
+        windows: { type: boolean, default: false, description: "Use a SATA disk, e1000e network interfaces, CD drives, local time and, with UEFI, firmware that supports Secure Boot. The defaults become 4 GiB of memory, 2 CPUs, a TPM and, with `iso`, a 64 GiB disk" }
+        lan: { type: boolean, default: false, description: Add a second network interface on the node's LAN }
+        wait_ready: { type: boolean, default: false, description: "Wait for the first boot to finish. The request fails if, in the meantime, the VM reports a `problem`, stops or is removed, or its node is lost" }
     CpuType:
       type: string
       enum: [default, host, Nehalem, Westmere, SandyBridge, IvyBridge, Haswell, Broadwell]
-      description: The CPU from the VM's next start on. For a new VM, default becomes the newest that all the owner's Intel machines can give; where it stays, it acts as host
+      description: The CPU type, which takes effect the next time the VM starts. For a new VM, `default` is replaced by the newest type that all the owner's Intel machines support. If the value remains `default`, it behaves like `host`
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
     Progress:
       type: object
@@ -3714,7 +3743,7 @@ components:
         text: { type: string }
     Line:
       type: object
-      description: exactly one of these
+      description: Contains exactly one of these fields
       properties:
         progress: { $ref: '#/components/schemas/Progress' }
         vm: { $ref: '#/components/schemas/Vm' }
@@ -3731,19 +3760,19 @@ components:
         name: { type: string }
         version: { type: string }
         address: { type: string }
-        phase: { type: string, description: 'member, or what it is doing to become one; never empty' }
-        phase_code: { type: string, enum: [starting, joining, waiting, admitted, refused, member, revoked], description: 'the phase for programs' }
+        phase: { type: string, description: "`member`, or a description of what the node is doing to become a member. Never empty" }
+        phase_code: { type: string, enum: [starting, joining, waiting, admitted, refused, member, revoked], description: The phase in machine-readable form }
         phase_advice: { $ref: '#/components/schemas/Advice' }
-        words: { type: string, description: 'while it waits to be admitted: the six words that `ppn joins` shows on a member' }
+        words: { type: string, description: The six words that `ppn joins` shows on a member. Present while this node is waiting to be admitted }
         mesh: { type: string, enum: [starting, kernel, userspace, plain] }
         interface: { type: string }
         listen_port: { type: integer }
         admin: { type: boolean }
-        no_recovery: { type: boolean, description: "one key decides, and the network has no recovery key to replace it" }
-        admin_key_file: { type: string, description: path on this node of its admin key }
+        no_recovery: { type: boolean, description: "A single key controls the pool, and there is no recovery key to replace it" }
+        admin_key_file: { type: string, description: The path to this node's admin key }
         endpoints:
           type: array
-          description: where a joiner may try this node, best first
+          description: The addresses at which a joining machine can try to reach this node, best first
           items: { type: object, properties: { address: { type: string }, port: { type: integer } } }
         cordoned: { type: boolean }
         nodes_alive: { type: integer }
@@ -3755,14 +3784,14 @@ components:
         log_entries: { type: integer }
         log_head: { type: string }
         uptime_ms: { type: integer }
-        gossip: { type: object, description: 'what membership costs this node since it started: packets_sent, packets_received, membership_bytes_sent, heartbeat_bytes_sent (encoded payloads), rejected, deferred, health' }
-        relay: { type: object, description: 'while a relay runs here: port, members, mailboxes, binds; forwarded_packets, forwarded_bytes; dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged, dropped_not_taken (packets), since the relay started; while it serves nodes without UDP: tcp_port, tcp_connections now, tcp_refused, tcp_bytes, tcp_dropped_packets' }
-        udp_blocked: { type: boolean, description: 'relays answer over TCP and not by UDP: this network lets no UDP out' }
-        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "all that is wrong, the most urgent first: at most 96, and 24 of one case of a code. An older node lacks it" }
-        implied_problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "those that follow from another, such as each VM of a dead machine" }
-        problems_left_out: { type: integer, description: how many more these two lists had no room for }
-        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "the problems with the codes of an Alarm; absent if there are none" }
-        findings: { type: array, items: { $ref: '#/components/schemas/Finding' }, description: "the problems and passed checks about KVM, power and disks here, and about alerts" }
+        gossip: { type: object, description: "Membership protocol statistics since this node started: packets_sent, packets_received, membership_bytes_sent, heartbeat_bytes_sent (encoded payloads), rejected, deferred and health" }
+        relay: { type: object, description: "Present while this node runs a relay. Contains port, members, mailboxes and binds, and these totals since the relay started: forwarded_packets, forwarded_bytes, and the packet counts dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged and dropped_not_taken. A relay that serves nodes without UDP also reports tcp_port, tcp_connections (currently open), tcp_refused, tcp_bytes and tcp_dropped_packets" }
+        udp_blocked: { type: boolean, description: "Relays respond over TCP but not over UDP, which means that this network blocks outgoing UDP" }
+        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "All current problems, most urgent first. Limited to 96 in total, and to 24 for each variant of a code. Absent on nodes that run an older version" }
+        implied_problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "Problems that result from another problem, such as one for each VM on a failed machine" }
+        problems_left_out: { type: integer, description: The number of further problems that did not fit in these two lists }
+        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: The problems whose codes are listed in the Alarm schema. Absent if there are none }
+        findings: { type: array, items: { $ref: '#/components/schemas/Finding' }, description: "The problems and passed checks for alerts, and for this machine's KVM, power and disks" }
         problem_advice: { $ref: '#/components/schemas/Advice' }
         problem: { type: string }
     Encryption:
@@ -3770,22 +3799,22 @@ components:
       required: [schema, "on", default, helpers, paper_seconds, nodes, encrypted_vms, plain_vms, waiting]
       properties:
         schema: { type: integer, enum: [1] }
-        "on": { type: boolean, description: the pool has a key }
-        default: { type: boolean, description: new VMs are encrypted }
-        helpers: { type: array, items: { type: string }, description: "only these may help; empty: any other member" }
-        paper_seconds: { type: integer, description: for how long this node still holds a typed paper }
-        own_paper: { type: boolean, description: the paper that was just given is this pool's }
-        key_id: { type: string, description: of the pool key; absent without one }
-        sealing_key_id: { type: string, description: absent in a pool without sealed machines }
-        was_sealed: { type: boolean, description: "the pool has or had a sealed machine, so its paper may open sealed VMs" }
-        self_sealed: { type: boolean, description: this node is sealed }
-        next_key_id: { type: string, description: "only while a rotation is unfinished: the `key_id` of its paper" }
-        rotations: { type: integer, maximum: 8, description: how many earlier keys the present one opens }
-        rotated_unix_ms: { type: integer, description: "when the last rotation began; 0: none, or not known" }
-        rotate_refusal: { type: string, description: why this node cannot rotate now; absent if it can }
+        "on": { type: boolean, description: The pool has a key }
+        default: { type: boolean, description: New VMs are encrypted }
+        helpers: { type: array, items: { type: string }, description: The only machines that may act as helpers. An empty list allows any other member }
+        paper_seconds: { type: integer, description: How much longer an entered recovery phrase stays loaded on this node }
+        own_paper: { type: boolean, description: The recovery phrase that was just entered belongs to this pool }
+        key_id: { type: string, description: The ID of the pool key. Absent if the pool has no key }
+        sealing_key_id: { type: string, description: Absent in a pool without sealed machines }
+        was_sealed: { type: boolean, description: "The pool has or once had a sealed machine, so its recovery phrase may unlock sealed VMs" }
+        self_sealed: { type: boolean, description: This node is sealed }
+        next_key_id: { type: string, description: The `key_id` of the new recovery phrase. Present only while a rotation is unfinished }
+        rotations: { type: integer, maximum: 8, description: The number of earlier keys that the current key can unlock }
+        rotated_unix_ms: { type: integer, description: "When the last rotation started, or 0 if there was none or the time is unknown" }
+        rotate_refusal: { type: string, description: Why this node cannot currently rotate the key. Absent if it can }
         rotate_refusal_advice: { $ref: '#/components/schemas/Advice' }
-        rotate_needs_paper: { type: boolean, description: a rotation here takes the present paper }
-        new_paper_seconds: { type: integer, description: for how long this node may rotate without the present paper }
+        rotate_needs_paper: { type: boolean, description: Rotating the key on this node requires the current recovery phrase }
+        new_paper_seconds: { type: integer, description: How much longer this node may rotate the key without the current recovery phrase }
         old_key_vms:
           type: array
           description: VMs whose keys are still wrapped with a key from before a rotation
@@ -3809,13 +3838,13 @@ components:
               fingerprint: { type: string }
               self: { type: boolean }
               alive: { type: boolean }
-              known: { type: boolean, description: "it has told its state since this node started; else the rest is a guess" }
+              known: { type: boolean, description: "The machine has reported its state since this node started. If false, the remaining fields are estimates" }
               helper: { type: boolean }
-              away: { type: boolean, description: "it waits for ppn unlock NODE; a rented one does not help until then" }
-              other_key: { type: boolean, description: "it has a pool key that this node has not taken; the paper of that key settles it" }
-              behind: { type: boolean, description: "the pool has rotated, and this node has not heard it with the new key since its own start" }
-              opens: { type: string, enum: [itself, paper, away, swap, rented, old], description: "how its encrypted VMs start after a reboot; with the last three they never do" }
-              helped_by: { type: array, items: { type: string }, description: any one of them is enough }
+              away: { type: boolean, description: The machine is waiting for `ppn unlock NODE`. A rented machine does not act as a helper until then }
+              other_key: { type: boolean, description: The machine has a pool key that this node has not accepted. Enter that key's recovery phrase to resolve the conflict }
+              behind: { type: boolean, description: "The pool key has been rotated, and this node has not seen the machine use the new key since this node started" }
+              opens: { type: string, enum: [itself, paper, away, swap, rented, old], description: "How the machine's encrypted VMs are unlocked after a reboot. With `swap`, `rented` or `old`, they never start" }
+              helped_by: { type: array, items: { type: string }, description: "The machine's helpers, any one of which is sufficient" }
         waiting:
           type: array
           items:
@@ -3830,21 +3859,21 @@ components:
       required: [code, text, fix]
       properties:
         code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, settings-limit, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, disk-locked, disk-missing, device-locked, unsealed] }
-        text: { type: string, description: what is wrong }
-        fix: { type: string, description: what to do }
+        text: { type: string, description: What is wrong }
+        fix: { type: string, description: What to do }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
     Problem:
       type: object
       required: [code, severity, subject, values, title, text, fix]
       properties:
-        code: { type: string, description: "a heading of problems.md; later versions add more" }
+        code: { type: string, description: Matches a heading in problems.md. Later versions may add more codes }
         severity: { type: string, enum: [error, warning, info] }
         subject: { $ref: '#/components/schemas/ProblemSubject' }
-        values: { type: object, description: "what the sentences are made of, such as words, cause, node, vms, count or copy_unix_ms; one that is not known is absent. src/problem/core/problems.def names those of each code" }
+        values: { type: object, description: "The values used in the messages, such as `words`, `cause`, `node`, `vms`, `count` or `copy_unix_ms`. Unknown values are omitted. src/problem/core/problems.def lists the values for each code" }
         title: { type: string }
-        text: { type: string, description: what is wrong }
-        fix: { type: string, description: "what to do; it may be empty" }
+        text: { type: string, description: What is wrong }
+        fix: { type: string, description: What to do. May be empty }
         cause_code: { type: string }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
@@ -3853,11 +3882,11 @@ components:
       required: [type, id, name]
       properties:
         type: { type: string, enum: [pool, node, vm, device, key] }
-        id: { type: string, description: empty for the pool }
+        id: { type: string, description: Empty for the pool }
         name: { type: string }
     Hardware:
       type: object
-      description: hardware.md explains the fields. One that the machine does not tell is absent.
+      description: See hardware.md for an explanation of the fields. Fields that the machine does not report are omitted.
       required: [ppn_version, virtualization, network, disks, batteries, watchdogs, without_driver]
       properties:
         ppn_version: { type: string }
@@ -3898,7 +3927,7 @@ components:
       type: object
       required: [code, severity, text, fix]
       properties:
-        code: { type: string, description: "that of the problem or the passed check; but vm for the states of a VM" }
+        code: { type: string, description: The code of the problem or passed check. Findings about a VM's state use `vm` instead }
         problem_code: { type: string }
         severity: { type: string, enum: [ok, hint, problem] }
         subject: { $ref: '#/components/schemas/ProblemSubject' }
@@ -3913,75 +3942,75 @@ components:
         id: { type: string, description: Ed25519 public key }
         name: { type: string }
         fingerprint: { type: string }
-        address: { type: string, description: in the mesh }
+        address: { type: string, description: The node's address in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
-        unsteady: { type: boolean, description: "absent if false: it answers, but was down repeatedly or loses packets" }
-        revocation_pending: { type: boolean, description: "only in the list of nodes, and absent if false: it has not confirmed the last revocation of a node or device to this node" }
-        epoch: { type: integer, description: rises with each start of the node }
-        incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }
+        unsteady: { type: boolean, description: "The node is responding, but has been down repeatedly or is losing packets. Absent if false" }
+        revocation_pending: { type: boolean, description: "The machine has not yet confirmed to this node that it received the latest revocation of a node or device. Present only in the node list, and only if true" }
+        epoch: { type: integer, description: Increases each time the node starts }
+        incarnation: { type: integer, description: Increases within an epoch each time the node refutes a suspicion that it has failed }
         self: { type: boolean }
         rights: { $ref: '#/components/schemas/Rights' }
-        relay: { type: boolean, deprecated: true, description: its rights include relay }
-        relay_port: { type: integer, description: UDP port of its relay while that runs }
-        relay_tcp_port: { type: integer, description: TCP port beside it for nodes in networks without UDP }
-        relayed_bytes: { type: integer, description: what it sent through the relay of the node that answers }
-        relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
+        relay: { type: boolean, deprecated: true, description: The node has the `relay` permission }
+        relay_port: { type: integer, description: "The UDP port of the node's relay, while the relay is running" }
+        relay_tcp_port: { type: integer, description: "The relay's TCP port, for nodes on networks that block UDP" }
+        relayed_bytes: { type: integer, description: The bytes that the machine has sent through the responding node's relay }
+        relayed_over_rate_packets: { type: integer, description: The packets from the machine that the relay dropped for exceeding the rate limit }
         arch: { type: string }
-        runs_vms: { type: boolean, description: false on another architecture than x86_64 }
+        runs_vms: { type: boolean, description: False on architectures other than x86_64 }
         version: { type: string }
         os:
           type: object
-          description: only on a machine that runs PPN OS
+          description: Present only for a machine that runs PPN OS
           properties:
-            release: { type: string, description: the first 16 digits of the release's SHA-256 }
-            packages_unix_ms: { type: integer, description: the day on which that release got Debian's packages }
-        vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan, sync, feed" }
-        ovmf: { type: boolean, description: the UEFI firmware is installed }
-        swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
-        clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
+            release: { type: string, description: The first 16 digits of the release's SHA-256 }
+            packages_unix_ms: { type: integer, description: The date on which the release's Debian packages were fetched }
+        vcpus_per_cpu: { type: integer, description: The total number of vCPUs that the node's VMs may have per host CPU }
+        features: { type: array, items: { type: string }, description: "The features that the node's version supports: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan, sync, feed" }
+        ovmf: { type: boolean, description: The UEFI firmware is installed }
+        swtpm: { type: boolean, description: Whether swtpm is installed. VMs with a TPM require it }
+        clear_swap: { type: boolean, description: "The node has unencrypted swap, so it cannot run encrypted VMs" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
-        memory_free_bytes: { type: integer, description: free memory as placement counts it }
+        memory_free_bytes: { type: integer, description: "Free memory, as calculated for VM placement" }
         memory_available_bytes: { type: integer }
         memory_reserved_bytes: { type: integer }
         disk_total_bytes: { type: integer }
         disk_free_bytes: { type: integer }
         kvm: { type: string, enum: [none, device, runs, fast, boots] }
         isolation_max: { $ref: '#/components/schemas/Isolation' }
-        cloud: { type: string, description: 'the provider that its firmware names, for example hetzner; absent for your own' }
+        cloud: { type: string, description: "The hosting provider named in the machine's firmware, such as hetzner. Absent for your own machines" }
         link: { type: string, enum: [unknown, cable, wifi] }
         cordoned: { type: boolean }
         vcpus_reserved: { type: integer }
-        load_per_mille: { type: integer, description: "load average for each CPU; other nodes tell it when they become busy (1000) or idle (below 500)" }
+        load_per_mille: { type: integer, description: The load average per CPU. Other nodes report it when they become busy (1000) or idle (below 500) }
         vm_count: { type: integer }
         power: { type: string, enum: [unknown, mains, battery] }
         battery_percent: { type: integer }
-        battery_minutes: { type: integer, description: "left, while it runs on its battery and can tell" }
+        battery_minutes: { type: integer, description: "The remaining battery time, if the machine is on battery power and can estimate it" }
         lid_closed: { type: boolean }
         throttled: { type: boolean }
-        disk_failed: { type: boolean, description: the node cannot write to its disk }
+        disk_failed: { type: boolean, description: The node cannot write to its disk }
         sealing:
           type: object
-          description: What the node that answers has seen. Only the answer of a sealed one is to be relied on. A change comes as node-updated.
+          description: The sealing state as seen by the responding node. Only a response from a sealed node can be trusted. Changes are reported in node-updated events.
           properties:
             state: { type: string, enum: [sealed, unsealed, "off", rented, no-os, no-uefi, no-tpm, no-iommu, no-uki, shared-cores, unknown, no-quote, bad-quote, old-quote, other-tpm, other-command-line, other-system, other-state, other-loader, other-firmware, other-option-roms] }
-            cause: { type: string, description: why it is not sealed; empty if it is }
-            fix: { type: string, description: what would change that }
+            cause: { type: string, description: "Why the machine is not sealed, or empty if it is" }
+            fix: { type: string, description: How to fix the cause }
             next: { $ref: '#/components/schemas/Step' }
             other: { $ref: '#/components/schemas/Step' }
-            pinned: { type: boolean, description: "the owner has sealed it, whatever its state is now" }
-        admin_key: { type: boolean, description: present if the node holds an admin key }
+            pinned: { type: boolean, description: "The owner has sealed the machine, regardless of its current state" }
+        admin_key: { type: boolean, description: Present if the node holds an admin key }
         labels: { $ref: '#/components/schemas/Labels' }
-        lease_until_unix_ms: { type: integer, description: "when it stops being a member unless a seal renews it; absent: never" }
-        labels_by_admin: { type: array, items: { type: string }, description: keys of the labels that its admission gave; the machine cannot change them }
+        lease_until_unix_ms: { type: integer, description: When the membership expires unless `ppn seal` renews it. Absent if it never expires }
+        labels_by_admin: { type: array, items: { type: string }, description: The keys of the labels that were assigned on admission. The machine cannot change these labels }
         seen_ms_ago: { type: integer }
         round_trip_us: { type: integer }
         path: { type: string }
         public_endpoints:
           type: array
-          description: where the internet reaches it
+          description: The addresses at which the node is reachable from the internet
           items: { type: object, properties: { address: { type: string }, port: { type: integer } } }
     Vm:
       type: object
@@ -3989,16 +4018,16 @@ components:
       properties:
         id: { type: string, format: uuid }
         name: { type: string }
-        group: { type: string, description: "missing: the default group" }
+        group: { type: string, description: Absent for the default group }
         node: { type: string }
         node_id: { type: string }
-        asked_by: { type: string, description: "the machine on which somebody asked for it" }
-        by_id_only: { type: boolean, description: "only if true: no machine with `operate` has signed its name, so requests here must use its id" }
+        asked_by: { type: string, description: The machine from which the VM was requested }
+        by_id_only: { type: boolean, description: "No machine with `operate` has signed the VM's name, so requests to this node must use its ID. Absent if false" }
         state: { type: string, enum: [prepared, starting, running, paused, stopping, stopped, waiting, failed, trashed, damaged, lost, unknown] }
         restart: { type: string, enum: [always, never] }
-        trash_hours: { type: integer, description: "with trashed: until its disk is deleted" }
-        last_state: { type: string, description: "with lost: the last that was heard" }
-        ready: { type: boolean, description: first boot finished }
+        trash_hours: { type: integer, description: "For a `trashed` VM, the time until its disk is deleted" }
+        last_state: { type: string, description: "For a `lost` VM, its last known state" }
+        ready: { type: boolean, description: The first boot has finished }
         request_id: { type: string, format: uuid }
         image: { type: string }
         memory_bytes: { type: integer }
@@ -4006,71 +4035,71 @@ components:
         vcpus: { type: integer }
         isolation: { $ref: '#/components/schemas/Isolation' }
         created_unix_ms: { type: integer }
-        address: { type: string, deprecated: true, description: the same as ipv6 }
-        ipv4: { type: string, description: "missing: it has none" }
-        ipv6: { type: string, description: "missing: it has no network" }
-        task: { type: string, description: the kind of the task that holds it }
-        copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
-        copy_on: { type: string, description: "the only node for the copy; empty: any" }
-        copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
-        restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
-        sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
-        no_backup: { type: boolean, description: the pool's schedule leaves it out }
-        iso: { type: string, description: 'the ISO in its first CD drive, or ""' }
+        address: { type: string, deprecated: true, description: The same as ipv6 }
+        ipv4: { type: string, description: Absent if the VM has no IPv4 address }
+        ipv6: { type: string, description: Absent if the VM has no network }
+        task: { type: string, description: The kind of task that has locked the VM }
+        copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
+        copy_on: { type: string, description: "The only node that may store the replica, or empty for any node" }
+        copy_every_s: { type: integer, description: "The interval between replica updates. If 0, it depends on the power source and connection speed" }
+        restart_elsewhere: { type: boolean, description: Automatically start the VM from its replica if its machine fails }
+        sync: { type: boolean, description: "Synchronous replication, in which each flush waits for the replica. Turning replication off also turns this off" }
+        no_backup: { type: boolean, description: Exclude the VM from the pool's backup schedule }
+        iso: { type: string, description: 'The ISO in the first CD drive, or ""' }
         iso2: { type: string }
-        from_iso: { type: boolean, description: "it began with an empty disk; `image` names its installer" }
+        from_iso: { type: boolean, description: "The VM was created with an empty disk, and `image` names its installer" }
         windows: { type: boolean }
-        copy_state: { type: string, enum: [none, first, current, behind, damaged], description: a current copy or one that is behind can be started }
+        copy_state: { type: string, enum: [none, first, current, behind, damaged], description: A replica can be started if it is `current` or `behind` }
         copy_node: { type: string }
-        copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this, by the clock of the machine that answers; 0: no copy" }
-        clock_lead_ms: { type: integer, description: "only if the clock of the VM's machine is ahead: by so much copy_unix_ms was made earlier" }
-        copy_left_s: { type: integer, description: "about how long a first copy still takes; 0 without one, and in its first minute" }
-        copy_note: { type: string, description: why the copy is missing or behind }
-        sync_state: { type: string, enum: ["off", idle, catching-up, in-step, paused, degraded, waiting, unknown], description: "see sync.md; unknown while its node does not answer" }
-        sync_cause: { type: string, description: "why it is not in step: sync-silent, sync-slow, sync-log-full, sync-no-space, sync-too-far, sync-slow-disk, sync-slow-link, sync-old-holder, sync-no-copy or sync-failed" }
-        sync_note: { type: string, description: "that cause and what to do, in words" }
-        sync_flush_us: { type: integer, description: "until 4 KiB are on the disk of the copy's machine; 0: not measured" }
-        sync_bytes_per_s: { type: integer, description: of large writes onto that disk }
-        sync_cost: { type: string, description: those two in words }
-        sync_witnessed: { type: boolean, description: a takeover could confirm that nothing was lost }
-        sync_overdue: { type: boolean, description: it has run for ten minutes without being in step }
-        sync_unflushed: { type: boolean, description: "only if true: it has `sync` and shares files, but its recipe does not flush them" }
-        taken_in_step: { type: boolean, description: the takeover that brought it to its node lost nothing }
-        has_keepers: { type: boolean, description: restart_elsewhere is in force }
-        keeper_note: { type: string, description: "why restart_elsewhere is not in force or sync has no witness, or a warning about it" }
-        backup_unix_ms: { type: integer, description: "the time of the data in the newest complete backup; 0: none" }
-        backup_node: { type: string, description: the only machine that reaches that backup }
-        backup_note: { type: string, description: why the last backup failed }
-        proof_unix_ms: { type: integer, description: "when a backup last booted; 0: never" }
+        copy_unix_ms: { type: integer, description: "The replica contains everything that the guest wrote before this time, by the responding machine's clock. The value is 0 if there is no replica" }
+        clock_lead_ms: { type: integer, description: The amount subtracted from `copy_unix_ms` because the clock on the VM's machine is ahead. Otherwise absent }
+        copy_left_s: { type: integer, description: "The estimated time remaining for the replica's initial transfer. The value is 0 during the first minute, or if no initial transfer is running" }
+        copy_note: { type: string, description: Why the replica is missing or out of date }
+        sync_state: { type: string, enum: ["off", idle, catching-up, in-step, paused, degraded, waiting, unknown], description: See copies.md#sync-states. The state is `unknown` while the VM's node is not responding }
+        sync_cause: { type: string, description: "Why the replica is not in sync: sync-silent, sync-slow, sync-log-full, sync-no-space, sync-too-far, sync-slow-disk, sync-slow-link, sync-old-holder, sync-no-copy or sync-failed" }
+        sync_note: { type: string, description: A human-readable explanation of `sync_cause` and what to do about it }
+        sync_flush_us: { type: integer, description: "The time taken to write 4 KiB to disk on the replica's machine, or 0 if not measured" }
+        sync_bytes_per_s: { type: integer, description: The throughput of large writes to disk on the replica's machine }
+        sync_cost: { type: string, description: A human-readable summary of `sync_flush_us` and `sync_bytes_per_s` }
+        sync_witnessed: { type: boolean, description: A failover would be able to confirm that no data was lost }
+        sync_overdue: { type: boolean, description: The VM has been running for ten minutes without its replica being in sync }
+        sync_unflushed: { type: boolean, description: "The VM has `sync` turned on and shares files, but its recipe does not flush them. Absent if false" }
+        taken_in_step: { type: boolean, description: No data was lost in the failover that brought the VM to its current node }
+        has_keepers: { type: boolean, description: Automatic failover (`restart_elsewhere`) is active }
+        keeper_note: { type: string, description: "Why `restart_elsewhere` is inactive or `sync` has no witness, or a related warning" }
+        backup_unix_ms: { type: integer, description: "When the data in the latest complete backup was captured, or 0 if there is no backup" }
+        backup_node: { type: string, description: The only machine that can access the latest backup }
+        backup_note: { type: string, description: Why the last backup failed }
+        proof_unix_ms: { type: integer, description: "When a backup last booted in a restore test, or 0 if never" }
         proof_boot_s: { type: integer }
-        proof_app: { type: boolean, description: its app answered in that proof }
-        proof_note: { type: string, description: why the last proof failed }
+        proof_app: { type: boolean, description: The VM's app responded during that restore test }
+        proof_note: { type: string, description: Why the last restore test failed }
         reason: { type: string }
-        problem: { type: string, description: "while it runs: cloud-init failed or was interrupted, or the guest does not boot, with the likely cause" }
-        machine_type: { type: string, description: "QEMU's, such as pc-q35-7.2; missing until it has run" }
-        cpu_model: { type: string, description: "QEMU's, at the last start, such as host" }
-        firmware: { type: string, enum: [bios, uefi], description: missing for a damaged VM }
+        problem: { type: string, description: "For a running VM, reports that cloud-init failed or was interrupted, or that the guest is not booting, and gives the likely cause" }
+        machine_type: { type: string, description: "The QEMU machine type, such as pc-q35-7.2. Absent until the VM has run" }
+        cpu_model: { type: string, description: "The QEMU CPU model used at the last start, such as host" }
+        firmware: { type: string, enum: [bios, uefi], description: Absent for a damaged VM }
         tpm: { type: boolean }
         encrypted: { type: boolean }
-        sealed: { type: boolean, description: it runs only on sealed machines }
-        locked: { type: boolean, description: "it is encrypted, and its node does not have the key" }
-        no_cloud_init: { type: boolean, description: "the guest runs without cloud-init: it has no IPv6 address, and none of PPN's keys" }
-        lan_mac: { type: string, description: of its card in the LAN }
-        private: { type: boolean, description: never on a rented machine }
-        revision: { type: integer, description: "counts its changes. This field and those below are missing if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
-        required_node: { type: string, description: "the node that was asked for; missing: any" }
-        labels: { type: object, additionalProperties: { type: string }, description: that its node must have }
+        sealed: { type: boolean, description: The VM runs only on sealed machines }
+        locked: { type: boolean, description: "The VM is encrypted, and its node does not have the key" }
+        no_cloud_init: { type: boolean, description: "The guest runs without cloud-init, so it has no IPv6 address and none of PPN's keys" }
+        lan_mac: { type: string, description: The MAC address of the VM's LAN interface }
+        private: { type: boolean, description: The VM is never placed on a rented machine }
+        revision: { type: integer, description: "The number of changes made to the VM. This field and those below are absent if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
+        required_node: { type: string, description: The node that was requested for the VM. Absent if any node is allowed }
+        labels: { type: object, additionalProperties: { type: string }, description: The labels that the VM's node must have }
         allow_emulation: { type: boolean }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         cpu_type: { $ref: '#/components/schemas/CpuType' }
-        app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
-        app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
-        update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
-        app_url: { type: string, description: 'what a person opens, such as https://wiki.ppn or \\files' }
-        health: { type: string, enum: [none, starting, ok, failed], description: "whether its app answers; none: it is no app, or does not run" }
-        update_unix_ms: { type: integer, description: "when its last update ended; 0: never" }
-        update_result: { type: string, enum: [none, done, reverted, failed], description: "also failed if the packages were installed, but the download of the recipe failed" }
-        update_note: { type: string, description: why that update was reverted or failed }
+        app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+        app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
+        update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+        app_url: { type: string, description: 'The address at which users open the app, such as https://wiki.ppn or \\files' }
+        health: { type: string, enum: [none, starting, ok, failed], description: Whether the app is responding. `none` means that the VM is not an app or is not running }
+        update_unix_ms: { type: integer, description: "When the last update finished, or 0 if never" }
+        update_result: { type: string, enum: [none, done, reverted, failed], description: The result is also `failed` if the packages were installed but the recipe's download failed }
+        update_note: { type: string, description: Why the last update failed or was reverted }
         reason_advice: { $ref: '#/components/schemas/Advice' }
         problem_advice: { $ref: '#/components/schemas/Advice' }
         copy_note_advice: { $ref: '#/components/schemas/Advice' }
@@ -4079,83 +4108,83 @@ components:
         update_note_advice: { $ref: '#/components/schemas/Advice' }
         usb_devices:
           type: array
-          description: left out if it has none
+          description: Absent if the VM has no USB devices
           items:
             type: object
             properties:
               id: { type: string, description: "vendor:product" }
               name: { type: string }
               serial: { type: string }
-              port: { type: string, description: "empty: any" }
-              node: { type: string, description: the machine that has the device }
+              port: { type: string, description: Empty if any port is allowed }
+              node: { type: string, description: The machine that has the device }
               state: { type: string, enum: [waiting, attached, unplugged, elsewhere, needs-restart, failed] }
         disk_usage:
           type: object
-          description: Of an app's data, or of the fullest file system that a guest agent names. Absent while unknown.
+          description: Disk usage for an app's data, or for the fullest file system that the guest agent reports. Absent while unknown.
           properties:
             used_bytes: { type: integer }
             total_bytes: { type: integer }
             level: { type: string, enum: [ok, nearly-full, full] }
-            grows_live: { type: boolean, description: the guest uses a larger disk without a restart }
-        lan_address: { type: string, description: its IPv4 address in the LAN; absent while unknown }
-        lan_state: { type: string, enum: [ok, disconnected, no-address, unreachable], description: absent while unknown }
+            grows_live: { type: boolean, description: The guest can use an enlarged disk without a restart }
+        lan_address: { type: string, description: The VM's IPv4 address on the LAN. Absent while unknown }
+        lan_state: { type: string, enum: [ok, disconnected, no-address, unreachable], description: Absent while unknown }
         app_problems:
           type: array
-          description: What its app reports, at most three. Absent if there is none.
+          description: Up to three problems reported by the app. Absent if there are none.
           items:
             type: object
             properties:
               code: { type: string }
               severity: { type: string, enum: [warning, error] }
-              message: { type: string, description: empty for an encrypted VM }
-        usb_note: { type: string, description: why the first of them that has failed did }
+              message: { type: string, description: Empty for an encrypted VM }
+        usb_note: { type: string, description: The error for the first failed device in `usb_devices` }
         lan: { type: boolean }
         user: { type: string }
         pending:
           type: object
-          description: "memory_bytes, vcpus or disk_bytes, if the guest gets the new value only at its next start; missing: none"
+          description: Changes to `memory_bytes`, `vcpus` or `disk_bytes` that take effect the next time the guest starts. Absent if there are none
           additionalProperties: { type: object, properties: { now: { type: integer }, next: { type: integer } } }
     Snapshot:
       type: object
       required: [name, id, created_unix_ms, guest]
       properties:
         name: { type: string }
-        id: { type: string, format: uuid, description: "its tag in the qcow2 file is ppn-ID" }
-        copied: { type: boolean, description: "only in the list: the VM's copy has it, as its holder last reported" }
+        id: { type: string, format: uuid, description: The snapshot's tag in the qcow2 file is ppn-ID }
+        copied: { type: boolean, description: "The VM's replica contains this snapshot, as last reported by the replica's machine. Present only in the snapshot list" }
         created_unix_ms: { type: integer }
-        guest: { type: string, enum: [frozen, running, stopped], description: "frozen: its agent had flushed the file systems; running: they are as after a power cut; stopped: the VM was off" }
+        guest: { type: string, enum: [frozen, running, stopped], description: "The guest's state when the snapshot was taken: `frozen` (its agent had flushed the file systems), `running` (the file systems are as they would be after a power cut) or `stopped` (the VM was off)" }
         vm:
           type: object
-          description: the VM at that time; missing for a snapshot that was recovered from the disk
+          description: The VM's settings when the snapshot was taken. Absent for a snapshot that was recovered from the disk
           properties: { name: { type: string }, memory_bytes: { type: integer }, disk_bytes: { type: integer }, vcpus: { type: integer } }
-    TaskId: { type: string, format: uuid, description: "chosen by the client; a request that is repeated with the same id gets the first one's task" }
+    TaskId: { type: string, format: uuid, description: Chosen by the client. Repeating a request with the same ID returns the original task }
     Task:
       type: object
-      description: Long work. While it holds a VM, other actions on that VM get 409; kill does not.
+      description: A long-running operation. While a task has locked a VM, all other actions on that VM except kill fail with 409.
       required: [id, kind, subject, node, node_id, asked_by, asked_by_id, created_unix_ms, updated_unix_ms, state, finished, cancellable, step, text, notes]
       properties:
         id: { $ref: '#/components/schemas/TaskId' }
         kind: { type: string, example: restart }
-        subject: { type: string, description: "the name of its VM, image or node, when it began" }
-        vm_id: { type: string, description: the VM that it holds }
-        node: { type: string, description: the node that does the work }
+        subject: { type: string, description: "The name that the VM, image or node had when the task started" }
+        vm_id: { type: string, description: The VM that the task locks }
+        node: { type: string, description: The node that runs the task }
         node_id: { type: string }
         asked_by: { type: string }
         asked_by_id: { type: string }
-        who: { type: string, description: as in HistoryEntry }
+        who: { type: string, description: As in HistoryEntry }
         via: { type: string, enum: [cli, web, device, pool] }
         created_unix_ms: { type: integer }
         updated_unix_ms: { type: integer }
         state: { type: string, enum: [running, cancelling, done, failed, cancelled] }
         finished: { type: boolean }
         cancellable: { type: boolean }
-        step: { type: string, description: a word of its kind }
-        text: { type: string, description: the step for people }
-        done_bytes: { type: integer, description: of this step }
-        total_bytes: { type: integer, description: "0: unknown" }
-        notes: { type: array, items: { type: string }, description: sentences for people }
-        notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: "of the note at the same place; it may be shorter" }
-        result: { type: object, description: depends on the kind, properties: { message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
+        step: { type: string, description: An identifier for the current step. The possible values depend on `kind` }
+        text: { type: string, description: A human-readable description of the current step }
+        done_bytes: { type: integer, description: The bytes processed in the current step }
+        total_bytes: { type: integer, description: 0 if unknown }
+        notes: { type: array, items: { type: string }, description: Human-readable notes }
+        notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: Advice for the note at the same index. This array may be shorter than `notes` }
+        result: { type: object, description: The contents depend on `kind`, properties: { message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         error: { $ref: '#/components/schemas/Error' }
     Join:
       type: object
@@ -4163,14 +4192,14 @@ components:
         id: { type: string }
         fingerprint: { type: string }
         name: { type: string }
-        address: { type: string, description: from where it asks }
+        address: { type: string, description: The address that the request came from }
         asked_unix_ms: { type: integer }
         invited: { type: boolean }
-        lease_ended: { type: boolean, description: "it was a member, and is one again when its lease is renewed" }
-        words: { type: string, description: six words that the joining machine shows too }
-        wg_key: { type: string, description: its WireGuard key as hexadecimal digits }
-        wg_proof_key: { type: string, description: 'the same key in the form that signs (Ed25519)' }
-        wg_proof_signature: { type: string, description: proves that the machine has the private key }
+        lease_ended: { type: boolean, description: "The machine's membership has expired, and resumes when its lease is renewed" }
+        words: { type: string, description: Six words that are also shown on the joining machine }
+        wg_key: { type: string, description: The machine's WireGuard key in hex }
+        wg_proof_key: { type: string, description: The same key in its signing form (Ed25519) }
+        wg_proof_signature: { type: string, description: Proves that the machine has the private key }
     Entry:
       type: object
       properties:
@@ -4180,9 +4209,9 @@ components:
         author_name: { type: string }
         sequence: { type: integer }
         time_unix_ms: { type: integer }
-        subject: { type: string, description: the subject of the entry; for an invite its id }
+        subject: { type: string, description: "The subject of the entry. For an invite, this is the invite's ID" }
         subject_id: { type: string }
-        effective: { type: boolean, description: "false: overruled by later or stronger entries" }
+        effective: { type: boolean, description: False if the entry is overridden by later or higher-priority entries }
         text: { type: string }
         parents: { type: array, items: { type: string } }
     Image:
@@ -4223,13 +4252,13 @@ components:
         reason: { type: string }
         advice: { type: string }
         advice_advice: { $ref: '#/components/schemas/Advice' }
-        since_ms_ago: { type: integer, description: time since this path is used; absent if no path is proven }
-        mtu: { type: integer, description: of packets inside the mesh to that node }
-        relay: { type: string, description: name of the relay }
-        ways: { type: array, items: { type: object }, deprecated: true, description: the same as candidates }
+        since_ms_ago: { type: integer, description: How long this path has been in use. Absent if no path has been confirmed to work }
+        mtu: { type: integer, description: The MTU for packets to that node inside the mesh }
+        relay: { type: string, description: Name of the relay }
+        ways: { type: array, items: { type: object }, deprecated: true, description: The same as candidates }
         candidates:
           type: array
-          description: all paths that were tried; the one in use comes first, then the best
+          description: All paths that were tried, starting with the path in use and followed by the others, best first
           items: { $ref: '#/components/schemas/PathCandidate' }
     PathCandidate:
       type: object
@@ -4238,10 +4267,10 @@ components:
         endpoint: { type: string }
         relay: { type: string }
         state: { type: string, enum: [used, spare, narrow, resting, lost, silent, no-relay, no-mailbox, peer-away] }
-        reason: { type: string, description: why it is not the one in use }
+        reason: { type: string, description: Why this path is not in use }
         round_trip_us: { type: integer }
-        loss_per_mille: { type: integer, description: of the last 64 pings since the first answer }
-        answered_ms_ago: { type: integer, description: absent when it never answered }
+        loss_per_mille: { type: integer, description: "Packet loss over the last 64 pings, counting only those since the first reply" }
+        answered_ms_ago: { type: integer, description: Absent if no reply was ever received on this path }
         asked: { type: integer }
         answered: { type: integer }
         mtu: { type: integer }
@@ -4249,17 +4278,17 @@ components:
       type: object
       required: [id, time_unix_ms, who, via, node, action, subject, result]
       properties:
-        id: { type: string, description: it stays when the result changes }
+        id: { type: string, description: Stays the same when the result changes }
         time_unix_ms: { type: integer }
-        who: { type: string, description: "a user or a device; empty for PPN itself, and for a node of 0.2.0" }
-        via: { type: string, enum: [cli, web, device, pool], description: "cli: any program on the socket; pool: PPN by itself" }
-        node: { type: string, description: where it was asked }
-        "on": { type: string, description: "the node that keeps the entry, if that is another one" }
+        who: { type: string, description: "A user or device. Empty for actions by PPN itself, and for nodes running 0.2.0" }
+        via: { type: string, enum: [cli, web, device, pool], description: "`cli` means any program that uses the socket, and `pool` means an automatic action by PPN" }
+        node: { type: string, description: The node on which the action was requested }
+        "on": { type: string, description: "The node that stores the entry, if different from `node`" }
         action: { type: string, example: add image }
         subject: { type: string }
         result: { type: string, enum: [running, done, failed, cancelled, unknown] }
-        error: { type: object, required: [code], properties: { code: { type: string }, message: { type: string, description: left out where it might quote a secret } } }
-        note: { type: string, description: "what exactly was done, such as which backup was deleted" }
+        error: { type: object, required: [code], properties: { code: { type: string }, message: { type: string, description: Omitted if it might contain a secret } } }
+        note: { type: string, description: "Details of the action, such as which backup was deleted" }
         task: { $ref: '#/components/schemas/TaskId' }
     Event:
       type: object
@@ -4268,7 +4297,7 @@ components:
         type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun, heartbeat, status, problems, what-if, node-removed, paths-changed, history] }
         time_monotonic_ns: { type: integer }
         time_unix_ms: { type: integer }
-        node: { type: string, description: name }
+        node: { type: string, description: The node's name }
         node_id: { type: string }
         detail: { $ref: '#/components/schemas/Node' }
         vm: { $ref: '#/components/schemas/Vm' }
@@ -4276,6 +4305,6 @@ components:
         alarm: { $ref: '#/components/schemas/Alarm' }
         entry: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { $ref: '#/components/schemas/HistoryEntry' }] }
         status: { $ref: '#/components/schemas/Status' }
-        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "the whole list of the status, at the start and after each change; only with all=1" }
-        what_if: { type: object, description: as GET /v1/what-if }
+        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "The full list of problems from the status, sent initially and after each change. Requires all=1" }
+        what_if: { type: object, description: The same as the response to GET /v1/what-if }
         task: { $ref: '#/components/schemas/Task' }
