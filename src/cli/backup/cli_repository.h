@@ -18,7 +18,7 @@ struct cli_repository {
 };
 
 #define CLI_CA_OPTION(repo)                                                                        \
-    {"--ca FILE", "trust this certificate for an S3 server with a private certificate",            \
+    {"--ca FILE", "certificate to trust for an S3 server that is not publicly trusted",            \
      .text = &(repo)->ca}
 #define CLI_PASSWORD_OPTION(repo)                                                                  \
     {"--password-file FILE",                                                                       \

@@ -492,7 +492,7 @@ static const struct cli_option cp_options[] = {
     {"-r", "copy folders recursively", .flag = &given.recursive}, {.include = source_options}, {0}};
 
 CLI_COMMAND(cli_cp, "cp", "[-r] FROM... TO [--at WHEN] [--from PLACE] [--snapshot NAME]",
-            "Copies files to or from a VM (VM:PATH), or from a backup or snapshot", .run = cmd_cp,
+            "Copies files to or from VM:PATH, or out of a backup or snapshot", .run = cmd_cp,
             .options = cp_options, .arguments = {2, CLI_MANY, "/v1/vms :files|..."},
             .examples = "ppn cp report.pdf web:\n"
                         "ppn cp -r web:/var/www .\n"

@@ -290,7 +290,7 @@ static const struct cli_option options[] = {
      .text = &given.user},
     {"--password-file FILE", "read the password from FILE", .text = &given.secret},
     {"--from ADDRESS",
-     "the sender's address (default: the user name if given, otherwise the recipient)",
+     "the sender's address (default: the user name if it is an address, otherwise the recipient)",
      .text = &given.from},
     {"--token-file FILE", "for ntfy and webhooks: send the bearer token in FILE",
      .text = &given.token},
