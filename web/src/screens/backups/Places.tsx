@@ -8,7 +8,7 @@ import { OwnerOnly } from "../shared/OwnerOnly";
 import { isUsb, type Place, type Schedule } from "./plan";
 import { placeTitle, type UsbDisk } from "./usb";
 
-const KINDS = { folder: "A disk or a share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
+const KINDS = { folder: "A disk or a mounted share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
 
 function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled: boolean; onDone: () => void; onClose: () => void }) {
   const [sure, setSure] = useState(false);

@@ -51,7 +51,7 @@ export const writeKeep = (keep: Keep): string =>
 
 export function keepText(keep: Keep): string {
   const parts = used(keep).map((letter) => count(keep[letter], PERIODS[letter]));
-  return parts.length === 0 ? "All backups" : `One for each of the last ${list(parts, PERIOD_LETTERS.length)}`;
+  return parts.length === 0 ? "All backups" : `One backup for each of the last ${list(parts, PERIOD_LETTERS.length)}`;
 }
 
 /** Whether the change deletes backups that were kept so far. */

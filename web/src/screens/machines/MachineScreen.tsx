@@ -314,7 +314,7 @@ export function MachineScreen({ name }: { name: string }) {
           </Note>
         )}
         <div class="columns">
-          <Card title={isDown(machine) ? "Last known" : "Now"}>
+          <Card title={isDown(machine) ? "Last known status" : "Current status"}>
             <Vitals machine={machine} latest={latest} />
           </Card>
           <IfItDies machine={machine} />

@@ -163,7 +163,7 @@ export function PathMap() {
   const edges = useMemo(() => edgesOf(machines, data?.nodes ?? []), [shape, data]);
   const ring = useMemo(() => width > 0 && <Ring machines={machines} edges={edges} width={width} />, [machines, edges, width]);
   return (
-    <Card title="Paths" actions={data && <span class="hint">{describe(edges)}</span>}>
+    <Card title="Network paths" actions={data && <span class="hint">{describe(edges)}</span>}>
       <ErrorNote error={error} />
       <div ref={host} class={error ? "map-host stale" : "map-host"}>
         {ring}

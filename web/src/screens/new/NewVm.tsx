@@ -87,8 +87,8 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
         {...bind("keys")}
         hint={
           <>
-            Optional. Enter one public key per line{own && " to use instead of your keys on this machine"}. <code>ppn ssh</code> works
-            without a key.
+            Optional. Enter one public key per line.{own && " If you leave this empty, your keys on this machine are used."}{" "}
+            <code>ppn ssh</code> works without a key.
           </>
         }
       />

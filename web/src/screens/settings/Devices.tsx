@@ -267,7 +267,7 @@ function Row({
         <strong>{device.name}</strong>
         <span class="hint">
           {works
-            ? `${may}. Connects through ${device.vpn ? "the VPN" : device.node} as ${device.ipv4}`
+            ? `${may}. Connects through ${device.vpn ? "the VPN" : device.node} with the address ${device.ipv4}.`
             : device.blocked
               ? "This device has no access. To finish removing it, try again when the machine with the admin key is online."
               : orphaned

@@ -100,7 +100,7 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
         <span class="hint">
           {port.domain
             ? records && `Set these records at your DNS provider: ${records}`
-            : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
+            : `Forwards to port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", from the office network only" : ""}`}
         </span>
         {port.protocol === "tcp" && port.port === 445 && (
           <span class="hint">

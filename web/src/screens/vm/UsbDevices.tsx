@@ -85,7 +85,7 @@ export function UsbDevices({ vm, open }: { vm: Vm; open: boolean }) {
     <Card title="USB devices" actions={own && open && attach}>
       {devices.length === 0 && (
         <p class="muted">
-          No devices are attached. You can attach a device, such as a licence dongle or label printer, that is plugged into {vm.node}.
+          No devices are attached. To use a USB device such as a licence dongle or label printer, plug it into {vm.node} and attach it here.
         </p>
       )}
       {devices.length > 0 && (
