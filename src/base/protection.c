@@ -6,26 +6,27 @@ static const struct {
     const char *text, *fix;
 } causes[] = {
     [PPN_CAUSE_NONE] = {"", ""},
-    [PPN_CAUSE_SYNC_SILENT] = {"the machine with the copy stopped answering",
-                               "check the power and the network of the copy's machine"},
-    [PPN_CAUSE_SYNC_SLOW] = {"the machine with the copy made saves wait too long",
-                             "connect both by cable, or keep the copy on a faster machine"},
-    [PPN_CAUSE_SYNC_LOG_FULL] = {"the VM wrote faster than its copy could follow",
-                                 "wait until the large write is over"},
-    [PPN_CAUSE_SYNC_NO_SPACE] = {"the machine with the copy has too little free disk space",
-                                 "make room there, or keep the copy on another machine"},
+    [PPN_CAUSE_SYNC_SILENT] = {"the replica's machine stopped responding",
+                               "check that machine's power and network connection"},
+    [PPN_CAUSE_SYNC_SLOW] = {"the replica's machine took too long to confirm writes",
+                             "use wired Ethernet, or move the replica to a faster machine"},
+    [PPN_CAUSE_SYNC_LOG_FULL] = {"the VM wrote faster than its replica could be updated",
+                                 "wait until the large write has finished"},
+    [PPN_CAUSE_SYNC_NO_SPACE] = {"the replica's machine has too little free disk space",
+                                 "free up space there, or move the replica to another machine"},
     [PPN_CAUSE_SYNC_TOO_FAR] = {"the two machines are too far apart",
-                                "connect both by cable, or keep the copy on a nearer machine"},
-    [PPN_CAUSE_SYNC_SLOW_DISK] = {"the disk of the machine with the copy is too slow",
-                                  "keep the copy on a machine with an SSD"},
+                                "use wired Ethernet, or move the replica to a nearer machine"},
+    [PPN_CAUSE_SYNC_SLOW_DISK] = {"the disk in the replica's machine is too slow",
+                                  "move the replica to a machine with an SSD"},
     [PPN_CAUSE_SYNC_SLOW_LINK] = {"the network between the two machines is too slow",
-                                  "connect both by cable, or keep the copy on another machine"},
-    [PPN_CAUSE_SYNC_OLD_HOLDER] = {"the machine with the copy has an older version of PPN",
+                                  "use wired Ethernet, or move the replica to another machine"},
+    [PPN_CAUSE_SYNC_OLD_HOLDER] = {"the replica's machine has an older version of PPN",
                                    "upgrade that machine"},
-    [PPN_CAUSE_SYNC_NO_COPY] = {"the VM has no complete copy yet",
-                                "keep a second machine on until the first copy is made"},
-    [PPN_CAUSE_SYNC_FAILED] = {"saves could not be sent to the copy, or stored there",
-                               "if it lasts, look at the checks and the journal of both machines"}};
+    [PPN_CAUSE_SYNC_NO_COPY] = {"the VM has no complete replica yet",
+                                "keep a second machine on until the replica is complete"},
+    [PPN_CAUSE_SYNC_FAILED] = {
+        "writes could not be sent to the replica or stored there",
+        "if this continues, see the checks and the journal on both machines"}};
 
 _Static_assert(PPN_CAUSE_SYNC_SILENT == 1, "the numbers of these causes are sent");
 

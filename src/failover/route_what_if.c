@@ -257,9 +257,9 @@ static const char *blindness(const struct survey *s)
 {
     const struct node_pool *pool = s->flows->pool;
     if (pool->phase != NODE_MEMBER)
-        return "this machine is in no pool";
+        return "this machine is not in a pool";
     if (!node_member_operates(pool, &pool->identity.id))
-        return "this machine sees only its own VMs; ask on one with the right `operate`";
+        return "this machine sees only its own VMs; ask on one with the `operate` permission";
     for (uint32_t i = 0; i < s->pool.node_count; i++) {
         const struct ppn_node_id *id = &s->nodes[i].id;
         if (is_down(&s->nodes[i]) && !node_settled(pool) &&
@@ -362,10 +362,12 @@ static void say_silent(const struct survey *s, struct node_what_if_verdict *verd
     verdict->code = "silent";
     verdict->advice = PPN_NEXT(TAKEOVER, name);
     (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
-                   "%s does not answer, and neither do its VMs.", name);
+                   "%s and its VMs are not responding.", name);
     ppn_advise(verdict->fix, sizeof(verdict->fix), &verdict->advice,
-               "%sswitch %s on, or see what comes back: {next}",
-               heard == 1 ? "check this machine's network: it reaches no other. Then " : "", name);
+               "%sswitch %s on, or see which VMs can fail over: {next}",
+               heard == 1 ? "check this machine's network: it cannot reach any other machine. Then "
+                          : "",
+               name);
 }
 
 /* One machine in the summary. `worst` is NULL if it can be lost, and lasts until the next lose(). */
@@ -444,7 +446,7 @@ static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdic
         if (phrase_without == NULL && row.needs_recovery_phrase)
             phrase_without = s->nodes[i].name;
         if (row.loses_usb != NULL)
-            (void)snprintf(usb, sizeof(usb), " Without %s, %s lacks a USB device.",
+            (void)snprintf(usb, sizeof(usb), " Without %s, %s would be missing a USB device.",
                            s->nodes[i].name, row.loses_usb);
         if (row.weight > most) {
             most = row.weight;
@@ -458,11 +460,12 @@ static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdic
         verdict->result = NODE_WHAT_IF_UNKNOWN;
         verdict->code = "unknown";
         (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
-                       "Whether you can lose a machine is not known: %s.", blind);
+                       "It is not known whether you can lose a machine: %s.", blind);
     } else if (most == 0 && phrase_without != NULL) {
-        (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
-                       "You can lose any one machine. Without %s, encrypted VMs need the paper.",
-                       phrase_without);
+        (void)snprintf(
+            verdict->sentence, sizeof(verdict->sentence),
+            "You can lose any one machine. Without %s, encrypted VMs need the recovery phrase.",
+            phrase_without);
     }
     size_t size = strlen(verdict->sentence);
     if (verdict->result == NODE_WHAT_IF_SAFE)

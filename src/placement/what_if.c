@@ -237,7 +237,7 @@ static void from_stranded_replica(const struct loss *c, const struct what_if_vm 
             "%s would survive on %s, with %s, but no sealed machine would be left "
             "to run it",
             vm->info->config.name, e->node, data);
-        advise(e, PPN_NEXT(LIST_NODES), "seal a second machine; {next} says what each one lacks");
+        advise(e, PPN_NEXT(LIST_NODES), "seal a second machine; {next} shows what each one needs");
         return;
     }
     if (!ppn_arch_runs_vms(c->pool->nodes[vm->replica_node].profile->arch)) {
@@ -251,7 +251,7 @@ static void from_stranded_replica(const struct loss *c, const struct what_if_vm 
     say(e->text, "%s would survive on %s, with %s, but %s%s", vm->info->config.name, e->node, data,
         rented ? "a rented machine cannot run it: it needs a new machine of yours"
                : "could not start there: its swap is not encrypted",
-        rented && e->needs_recovery_phrase ? ", and the paper" : "");
+        rented && e->needs_recovery_phrase ? ", and the recovery phrase" : "");
     if (rented)
         advise(e, PPN_NEXT(ENROLL), "add a second machine of your own: {next}");
     else
@@ -271,11 +271,11 @@ static void say_data(const struct loss *c, const struct what_if_vm *vm, struct w
     char age[AGE_TEXT];
     e->in_step = in_step && status->sync_witnessed;
     if (in_step)
-        say(data, "all that it has saved (its copy is in step%s)",
+        say(data, "all its saved data (its replica is in sync%s)",
             e->in_step ? "" : ", but no witness could confirm that");
     else
         say(data, "data %s old%s", age_text(e->data_age_ms, age),
-            known ? " (its copy is not in step)" : "");
+            known ? " (its replica is not in sync)" : "");
 }
 
 /* The commands here tell what would follow the loss. They are no advice for now. */
@@ -283,8 +283,8 @@ static void say_start(const struct loss *c, const char *place, bool itself, cons
                       struct what_if_effect *e)
 {
     struct ppn_advice then = PPN_NEXT_OR(PPN_STEP(TAKEOVER, c->name), PPN_STEP(UNLOCK_PAPER));
-    const char *name = e->vm->config.name, *verb = stays_off(e->vm) ? "be, stopped," : "start";
-    const char *paper = e->needs_recovery_phrase ? " once you type the paper there" : "";
+    const char *name = e->vm->config.name, *verb = stays_off(e->vm) ? "remain stopped" : "start";
+    const char *paper = e->needs_recovery_phrase ? " once you enter the recovery phrase there" : "";
     char takeover[WHAT_IF_TEXT], unlock[WHAT_IF_TEXT], usb[WHAT_IF_TEXT] = "";
     struct ppn_usb_device device;
     e->usb_devices = ppn_usb_count(e->vm->config.usb, c->name, &device);
@@ -294,9 +294,10 @@ static void say_start(const struct loss *c, const char *place, bool itself, cons
     ppn_advise(takeover, sizeof(takeover), &then, "after {next}");
     ppn_advise(unlock, sizeof(unlock), &then, " ({other})");
     say(e->text, "%s would %s on %s %s%s%s, with %s%s", name, verb, place,
-        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", data, usb);
+        itself ? "automatically" : takeover, paper, e->needs_recovery_phrase ? unlock : "", data,
+        usb);
     say(e->plain, "%s would %s on %s %s%s, with %s%s", name, verb, place,
-        itself ? "by itself" : "after a takeover", paper, data, usb);
+        itself ? "automatically" : "after a manual failover", paper, data, usb);
 }
 
 static const char *lan_loss(const struct loss *c, const struct what_if_vm *vm, uint32_t target)
@@ -327,29 +328,29 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
     e->needs_recovery_phrase = vm->info->config.demand.encrypted && !has_helper(c, vm, target);
     if (another(c, is_operator) == NULL) {
         e->kind = WHAT_IF_NO_OPERATOR;
-        say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
-            e->node);
+        say(e->text, "%s has a replica on %s, but no machine of yours would be left to start it",
+            name, e->node);
         advise(e, PPN_NEXT(ENROLL), "add a second machine of your own: {next}");
     } else if (lan_loss(c, vm, target) != NULL) {
         e->kind = WHAT_IF_NO_LAN;
-        say(e->text, "%s has a copy, but the office would not reach it on %s: %s", name, place,
+        say(e->text, "%s has a replica, but the office would not reach it on %s: %s", name, place,
             lan_loss(c, vm, target));
         advise(e, PPN_NEXT(PROTECT_ON, name),
-               "keep the copy on a machine with a cable to the office's network: {next}");
+               "keep the replica on a machine that is wired to the office network: {next}");
     } else if (!has_room(c, vm, why)) {
         e->kind = WHAT_IF_NO_ROOM;
-        say(e->text, "%s has a copy on %s, but could not start %s%s: %s", name, e->node,
+        say(e->text, "%s has a replica on %s, but could not start %s%s: %s", name, e->node,
             target == vm->replica_node ? "there" : "on ", target == vm->replica_node ? "" : place,
             why);
-        advise(e, PPN_NEXT(PROTECT_ON, name), "make room on %s, or keep the copy elsewhere: {next}",
-               place);
+        advise(e, PPN_NEXT(PROTECT_ON, name),
+               "free up resources on %s, or keep the replica elsewhere: {next}", place);
     } else {
         bool itself = status->automatic && !stays_off(vm->info) && target == vm->replica_node;
         e->kind = itself && !e->needs_recovery_phrase ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
         e->blocks = status->replica_state == PPN_REPLICA_BEHIND;
         say_start(c, place, itself, data, e);
         if (e->blocks)
-            advise(e, PPN_NEXT(SHOW_VM, name), "see why its copy is behind: {next}");
+            advise(e, PPN_NEXT(SHOW_VM, name), "find out why its replica is out of date: {next}");
     }
 }
 
@@ -365,20 +366,20 @@ static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *
         noted.next = PPN_STEP(SHOW_VM, name);
     if (vm->node != c->lost) {
         advise(e, PPN_NEXT(TAKEOVER, c->pool->nodes[vm->node].name),
-               "its machine is down; switch that on, or: {next}");
+               "its machine is down; switch the machine on, or fail over: {next}");
     } else if (c->pool->node_count == 1) {
         advise(e, PPN_NEXT(ENROLL), "add a second machine: {next}");
     } else if (vm->info->partial) {
         advise(e, PPN_NEXT_OR(PPN_STEP(UPGRADE), protect.next), "upgrade %s, then: {other}",
                c->name);
     } else if (status->replica_state == PPN_REPLICA_FIRST && status->replica_note[0] != '\0') {
-        advise(e, noted, "its first copy is held up: %s", status->replica_note);
+        advise(e, noted, "its first replica is delayed: %s", status->replica_note);
     } else if (status->replica_state == PPN_REPLICA_FIRST) {
         protect.cause = PPN_CAUSE_FIRST_COPY;
-        advise(e, protect, "wait for its first copy: {next}");
+        advise(e, protect, "wait for its first replica: {next}");
     } else if (status->replica_state != PPN_REPLICA_DAMAGED &&
                vm->replica_node != WHAT_IF_NOWHERE && !remains(c, vm->replica_node)) {
-        advise(e, PPN_NEXT(SWITCH_ON, status->replica_node), "{next}, which has its copy");
+        advise(e, PPN_NEXT(SWITCH_ON, status->replica_node), "{next}, which has its replica");
     } else if (wanted && status->replica_note[0] != '\0') {
         advise(e, PPN_NEXT_OR(noted.next, protect.next), "%s; see {other}", status->replica_note);
     } else {
@@ -407,7 +408,7 @@ static void without_replica(struct loss *c, const struct what_if_vm *vm)
         bool nowhere = vm->info->config.demand.sealed && another(c, is_sealed) == NULL;
         say(e->text, "%s would have only its backup, with data %s old%s%s", vm->info->config.name,
             age_text(e->data_age_ms, age),
-            e->needs_recovery_phrase ? ", which only the paper opens" : "",
+            e->needs_recovery_phrase ? ", which only the recovery phrase can unlock" : "",
             nowhere ? ", and no sealed machine to run it" : "");
     }
 }
@@ -454,13 +455,13 @@ static void judge_orphans(struct loss *c)
     if (load == NULL || !load->orphans)
         return;
     struct what_if_effect *e = add(c, WHAT_IF_ORPHANS, true);
-    say(e->text, "the only copy of %s, whose machine is revoked, would be gone",
+    say(e->text, "the only replica of %s, whose machine is revoked, would be gone",
         duties->orphan != NULL ? duties->orphan : "a VM");
     if (duties->revoked != NULL)
         advise(e, PPN_NEXT(TAKEOVER, duties->revoked), "{next}");
     else
         advise(e, PPN_NEXT_OR(PPN_STEP(LIST_COPIES, c->name), PPN_STEP(TAKEOVER)),
-               "see which with {next}; then: {other}");
+               "find out which VM with {next}; then: {other}");
 }
 
 static void judge_roles(struct loss *c)
@@ -472,20 +473,21 @@ static void judge_roles(struct loss *c)
             say(e->text,
                 "the only admin key would be gone, so no machine could join or be revoked");
             advise(e, PPN_NEXT_OR(PPN_STEP(NEW_ADMIN_KEY), PPN_STEP(ADD_ROOT_KEY)),
-                   "make a second root key: {next}, then {other}");
+                   "create a second root key: {next}, then {other}");
         } else {
-            ppn_advise(
-                e->text, sizeof(e->text), &PPN_NEXT(RECOVER),
-                "its admin key would be gone; another root key or the paper ({next}) replaces it");
-            say(e->plain, "its admin key would be gone; another root key or the paper replaces it");
+            ppn_advise(e->text, sizeof(e->text), &PPN_NEXT(RECOVER),
+                       "its admin key would be gone; another root key or the recovery phrase "
+                       "({next}) can replace it");
+            say(e->plain, "its admin key would be gone; another root key or the recovery phrase "
+                          "can replace it");
         }
     }
     if (is_relay(node) && another(c, is_relay) == NULL && needs_relay(c)) {
         struct what_if_effect *e = add(c, WHAT_IF_RELAY, true);
         say(e->text, "the only relay would be gone, so machines behind different routers may lose "
-                     "each other");
+                     "contact with each other");
         advise(e, PPN_NEXT(LIST_RIGHTS),
-               "give a second machine with a public address the right relay: see {next}");
+               "give a second machine with a public address the relay permission: see {next}");
     }
 }
 
@@ -531,20 +533,21 @@ static void judge_duties(struct loss *c)
         e->count = duties->tunnels;
         if (c->pool->vpn_on)
             advise(e, PPN_NEXT(LIST_DEVICES),
-                   "add each again under a new name, so that it uses the VPN, and then remove the "
+                   "add each device again under a new name, so that it uses the VPN, and then "
+                   "remove the "
                    "old one: see {next}");
         else
-            advise(
-                e, PPN_NEXT(VPN_ON),
-                "switch the VPN on, set your router as it says, and add the devices again: {next}");
+            advise(e, PPN_NEXT(VPN_ON),
+                   "turn on the VPN, configure your router as instructed, and add the devices "
+                   "again: {next}");
     }
     judge_vpn(c);
     if (duties->ports > 0) {
         struct what_if_effect *e = add(c, WHAT_IF_PORTS, false);
-        say(e->text, "published ports or domains at its address would be silent: %u",
+        say(e->text, "published ports or domains at its address would be unreachable: %u",
             duties->ports);
         e->count = duties->ports;
-        advise(e, PPN_NEXT(LIST_PUBLISHED), "publish them at another machine too: see {next}");
+        advise(e, PPN_NEXT(LIST_PUBLISHED), "publish them on another machine too: see {next}");
     }
 }
 
@@ -559,12 +562,12 @@ static void judge_stores(struct loss *c)
     if (replicas > 0) {
         struct what_if_effect *e = add(c, WHAT_IF_REPLICAS, false);
         e->count = replicas;
-        say(e->text, "copies of other machines' VMs would be made again where there is room: %u",
+        say(e->text, "replicas of other machines' VMs would be recreated where there is space: %u",
             replicas);
     }
     if (backups > 0)
         say(add(c, WHAT_IF_BACKUPS, false)->text,
-            "backups would stop, because only %s reaches their place", c->name);
+            "backups would stop, because only %s can reach the backup destination", c->name);
 }
 
 /* Reports VMs left without a helper. They run on until a reboot, as their keys are in memory. */
@@ -582,12 +585,13 @@ static void judge_keys(struct loss *c)
         return;
     struct what_if_effect *e = add(c, WHAT_IF_KEYS, false);
     e->needs_recovery_phrase = true;
-    say(e->text, "no helper would be left for %s: after a reboot, %s%s would wait for the paper",
+    say(e->text,
+        "no helper would be left for %s: after a reboot, %s%s would need the recovery phrase",
         c->pool->nodes[first->node].name, first->info->config.name,
         count > 1 ? " and other encrypted VMs" : "");
     e->count = count;
     advise(e, PPN_NEXT_OR(PPN_STEP(SHOW_ENCRYPTION), PPN_STEP(UNLOCK_PAPER)),
-           "keep the paper at hand ({other}), or add a helper: see {next}");
+           "keep the recovery phrase at hand ({other}), or add a helper: see {next}");
 }
 
 /* Names what a blocking effect puts at risk. */

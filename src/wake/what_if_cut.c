@@ -9,7 +9,7 @@
 #include "node/reach/lan.h"
 #include "wake/core/wake_plan.h"
 
-#define FIRMWARE "let its firmware start it when mains returns (\"Wake on AC\", \"AC recovery\")"
+#define FIRMWARE "set its firmware to start it when power returns (\"Wake on AC\", \"AC recovery\")"
 
 /* A profile has no prefix length, so this takes that of nearly every office. */
 enum { LAN_BITS = 24, TEXT_MAX = 320 };
@@ -17,20 +17,20 @@ enum { LAN_BITS = 24, TEXT_MAX = 320 };
 static const struct {
     const char *code, *cause, *fix;
 } obstacles[] = {
-    [WAKE_NOT_MANAGED] = {"not-managed", "PPN may not manage its power", NULL},
+    [WAKE_NOT_MANAGED] = {"not-managed", "PPN is not allowed to manage its power", NULL},
     [WAKE_NO_BATTERY] = {"no-battery",
                          "it has no battery, and PPN cannot tell whether its firmware starts it",
                          FIRMWARE},
     [WAKE_WIFI_ONLY] = {"wifi-only", "once its battery is empty, nothing can wake it over Wi-Fi",
-                        "give it a network cable, or " FIRMWARE},
-    [WAKE_NO_ALARM] = {"no-alarm",
-                       "it cannot suspend with an alarm, and no other machine can wake it",
-                       "put it on a cable with wake-on-LAN beside a second laptop, or " FIRMWARE},
+                        "connect it by Ethernet, or " FIRMWARE},
+    [WAKE_NO_ALARM] =
+        {"no-alarm", "it cannot suspend with an alarm, and no other machine can wake it",
+         "wire it to the same network as a second laptop and enable wake-on-LAN, or " FIRMWARE},
     [WAKE_NO_LAN] = {"no-waker", "once its battery is empty, no other machine can wake it",
-                     "switch wake-on-LAN on in its firmware and put a second laptop in its "
+                     "enable wake-on-LAN in its firmware and put a second laptop in its "
                      "network, or " FIRMWARE},
     [WAKE_WAKERS_FLAT] = {"no-waker",
-                          "after a day or so the laptops that could wake it are empty too",
+                          "after a day or so the laptops that could wake it run out of battery too",
                           "for one machine in its network, " FIRMWARE}};
 
 static bool share_a_lan(const struct ppn_profile *one, const struct ppn_profile *other)
@@ -78,7 +78,7 @@ json_t *node_what_if_cut(const struct placement_node *nodes, uint32_t count, uin
     const char *fix = obstacles[obstacle].fix;
     if (fix == NULL) {
         advice = PPN_NEXT(MANAGE_HARDWARE, node->name);
-        ppn_advise(consent, sizeof(consent), &advice, "allow that, on %s: {next}", node->name);
+        ppn_advise(consent, sizeof(consent), &advice, "to allow this, on %s: {next}", node->name);
         fix = consent;
     }
     json_t *text = json_sprintf("After a long power cut %s may stay off: %s", node->name,

@@ -18,14 +18,14 @@ static const struct {
     struct wording wording;
 } kinds[ALERT_KINDS] = {
     [ALERT_SILENT] = {"silent", {"", " is silent", " was silent"}},
-    [ALERT_DISK_FAILING] = {"disk-failing", {"a disk of ", " is failing", " was failing"}},
+    [ALERT_DISK_FAILING] = {"disk-failing", {"a disk in ", " is failing", " was failing"}},
     [ALERT_DISK_FULL] = {"disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
     [ALERT_RESTARTED] = {"restarted", {"", " was restarted on another machine", ""}},
-    [ALERT_REPLICA] = {"copy", {"the copy of ", " is too old", " was too old"}},
+    [ALERT_REPLICA] = {"copy", {"the replica of ", " is too old", " was too old"}},
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
-    [ALERT_RESTORE_TEST] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
-    [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
+    [ALERT_RESTORE_TEST] = {"proof", {"the backup of ", " is not verified", " was not verified"}},
+    [ALERT_LOCKED] = {"locked", {"", " is waiting for its key", " was waiting for its key"}},
     [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
     [ALERT_RETENTION] = {"retention",
                          {"old backups of ", " will be deleted", " were to be deleted"}},
@@ -33,20 +33,20 @@ static const struct {
     [ALERT_UPGRADE] = {"upgrade", {"the upgrade of ", " has failed", " had failed"}},
     [ALERT_UNSEALED] = {"unsealed", {"", " is no longer sealed", " was not sealed"}},
     [ALERT_MAINS] = {"mains", {"", " has lost mains power", " had lost mains power"}},
-    [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
+    [ALERT_APP] = {"app", {"the app ", " is not responding", " was not responding"}},
     [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
-    [ALERT_USB] = {"usb", {"", " lacks a USB device", " lacked a USB device"}},
+    [ALERT_USB] = {"usb", {"", " is missing a USB device", " was missing a USB device"}},
     [ALERT_GUEST_DISK] = {"guest-disk-full",
                           {"the disk of ", " is nearly full", " was nearly full"}},
     [ALERT_APP_PROBLEM] = {"app-problem", {"the app ", " has a problem", " had a problem"}},
     [ALERT_LAN] = {"lan-unreachable",
                    {"", " is cut off from the office", " was cut off from the office"}},
-    [ALERT_SYNC] = {"sync", {"the copy of ", " is not in step", " was not in step"}},
-    [ALERT_FEED] = {"feed", {"", " gets no releases", " got no releases"}},
+    [ALERT_SYNC] = {"sync", {"the replica of ", " is not in sync", " was not in sync"}},
+    [ALERT_FEED] = {"feed", {"", " is not receiving releases", " was not receiving releases"}},
     [ALERT_RELEASE] = {"release", {"a release for ", " awaits approval", " awaited approval"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
-    [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};
+    [ALERT_DISK_WORN] = {"disk-worn", {"a disk in ", " is worn", " was worn"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {
@@ -56,10 +56,10 @@ const char *alert_kind_name(const struct alert_key *key)
 void alert_headline(const struct alert_key *key, uint64_t level, const char *name, bool over,
                     char text[static ALERT_HEADLINE_MAX + 1])
 {
-    static const struct wording missing = {"", " has no copy", " had no copy"};
-    static const struct wording damaged = {"the copy of ", " is damaged", " was damaged"};
+    static const struct wording missing = {"", " has no replica", " had no replica"};
+    static const struct wording damaged = {"the replica of ", " is damaged", " was damaged"};
     static const struct wording full = {"the disk of ", " is full", " was full"};
-    static const struct wording waiting = {"", " cannot save", " could not save"};
+    static const struct wording waiting = {"", " cannot save data", " could not save data"};
     PPN_ASSERT(key->kind < ALERT_KINDS);
     const struct wording *wording = &kinds[key->kind].wording;
     if (key->kind == ALERT_REPLICA && level > ALERT_REPLICA_OLD)
@@ -130,7 +130,7 @@ void alert_message_of(const struct alert_notifier *notifier, const char *pool, c
     PPN_ASSERT(count > 0);
     if (left_out > 0) {
         (void)snprintf(line, sizeof(line),
-                       "And %u more; \"ppn alerts\" or Home on the page lists what is wrong.",
+                       "And %u more; \"ppn alerts\" or Home in the web UI lists all problems.",
                        left_out);
         add_line(message, line);
     }
@@ -140,7 +140,7 @@ void alert_message_of(const struct alert_notifier *notifier, const char *pool, c
 void alert_test_message(const char *pool, const char *sender, struct alert_message *message)
 {
     *message = (struct alert_message){0};
-    add_line(message, "This is a test. Alerts of this pool will reach you like this message.");
+    add_line(message, "This is a test. Alerts from this pool will reach you in the same way.");
     add_line(message, "");
     finish(message, "a test", 0, pool, sender);
 }

@@ -152,7 +152,7 @@ Test(notifier, only_a_worse_copy_and_a_new_restart_are_news_again)
     cr_expect_eq(pass(HOUR), 0);
     conditions[0].level = ALERT_REPLICA_DAMAGED;
     cr_expect_eq(pass(HOUR), 1);
-    cr_expect_str_eq(message.subject, "PPN shop: the copy of web is damaged");
+    cr_expect_str_eq(message.subject, "PPN shop: the replica of web is damaged");
     conditions[1].level = 3;
     cr_expect_eq(pass(MINUTE), 1);
     condition_count = 1;
@@ -168,7 +168,7 @@ Test(notifier, a_thousand_troubles_are_one_message_and_leave_room_for_machines)
     cr_expect_not_null(strstr(message.body, "more; \"ppn alerts\""));
     wrong(ALERT_DISK_FAILING, 1, 1);
     cr_expect_eq(pass(5 * MINUTE), 1);
-    cr_expect_str_eq(message.subject, "PPN shop: a disk of web is failing");
+    cr_expect_str_eq(message.subject, "PPN shop: a disk in web is failing");
     uint8_t *bytes = malloc(WIRE_ALERT_MAX);
     struct ppn_writer writer = ppn_writer(bytes, WIRE_ALERT_MAX);
     static struct alert_ledger copy;

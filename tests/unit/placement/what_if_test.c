@@ -83,19 +83,19 @@ Test(what_if, a_copy_is_in_step_only_while_its_machine_says_so)
     infos[0].config.protection.sync = true;
     status->sync_state = PPN_SYNC_DEGRADED;
     cr_assert(
-        strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "21 s old (its copy is not in step)"));
+        strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "21 s old (its replica is not in sync)"));
     status->sync_state = PPN_SYNC_IN_STEP;
-    cr_assert(strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "in step, but no witness"));
+    cr_assert(strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "in sync, but no witness"));
     cr_assert_not(effects[0].in_step);
     status->sync_witnessed = true;
     cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
     infos[0].config.demand.windows = infos[0].config.demand.encrypted = true;
     cr_assert_gt(what_if(&view, 0, effects, EFFECTS), 0);
-    cr_assert(!effects[0].in_step && strstr(effects[0].text, "in step") == NULL);
+    cr_assert(!effects[0].in_step && strstr(effects[0].text, "in sync") == NULL);
     infos[0].config.demand.windows = infos[0].config.demand.encrypted = false;
     machines.nodes[0].state = PLACEMENT_STATE_SUSPECT;
     cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
-    cr_assert_null(strstr(effects[0].text, "in step"));
+    cr_assert_null(strstr(effects[0].text, "in sync"));
 }
 
 Test(what_if, a_card_needs_a_holder_that_connects_it_to_the_same_lan)
@@ -136,10 +136,10 @@ Test(what_if, nobody_is_told_to_wait_for_a_first_copy_that_is_held_up)
     struct ppn_protection_status *status = add_vm(GIB, 1);
     status->replica_state = PPN_REPLICA_FIRST;
     cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
-                     "wait for its first copy: ppn protect vm0");
+                     "wait for its first replica: ppn protect vm0");
     (void)snprintf(status->replica_note, sizeof(status->replica_note), "its node needs 9 MiB more");
     cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
-                     "its first copy is held up: its node needs 9 MiB more");
+                     "its first replica is delayed: its node needs 9 MiB more");
 }
 
 Test(what_if, the_sentence_says_what_happens_and_names_all_else_that_is_at_risk)
