@@ -255,20 +255,18 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
         : [],
   }),
   "GET /v1/ports": (scene) => ({
-    ports: scene.vms
-      .slice(0, 1)
-      .map(({ id, name }) => ({
-        vm: name,
-        vm_id: id,
-        domain: "",
-        port: 8080,
-        vm_port: 80,
-        protocol: "tcp",
-        node: "office",
-        lan_only: true,
-        addresses: ["192.168.1.10"],
-        problem: "",
-      })),
+    ports: scene.vms.slice(0, 1).map(({ id, name }) => ({
+      vm: name,
+      vm_id: id,
+      domain: "",
+      port: 8080,
+      vm_port: 80,
+      protocol: "tcp",
+      node: "office",
+      lan_only: true,
+      addresses: ["192.168.1.10"],
+      problem: "",
+    })),
   }),
   "GET /v1/vms/{vm}/snapshots": () => ({
     limit: 16,
@@ -398,9 +396,9 @@ const recipe = (name: string, title: string, description: string, more: Partial<
 });
 
 export const RECIPES = [
-  recipe("compose", "Docker Compose", "Any program that comes as a Compose file.", { compose: true }),
-  recipe("files", "Shared folders", "Folders for Windows, macOS and Linux, with a login for each person, and Previous Versions."),
-  recipe("website", "Website", "WordPress, for the office or under a domain of your own.", {
+  recipe("compose", "Docker Compose", "Run any application that comes with a Docker Compose file.", { compose: true }),
+  recipe("files", "Shared folders", "Folders for Windows, macOS and Linux, with permissions, previous versions and a recycle bin."),
+  recipe("website", "Website", "A WordPress site for your office network or your own domain.", {
     web: true,
     settings: [
       { name: "TITLE", ask: "The title of the site", default: "Our website", secret: false },

@@ -31,7 +31,7 @@ export const FOLDERS: AppStatus = {
     { name: "password-reset", label: "New password", kind: "login", entry: true },
     { name: "import-usb", label: "Copy from a USB disk", kind: "import", fields: [{ name: "disk", label: "Disk", type: "choice" }] },
     { name: "import-repeat", label: "Copy again", kind: "import", entry: true },
-    { name: "import-failures", label: "Failures", kind: "import", entry: true },
+    { name: "import-failures", label: "Skipped files", kind: "import", entry: true },
   ],
   jobs: [
     {

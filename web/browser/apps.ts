@@ -27,7 +27,7 @@ async function failingApp(page: Page, id: string | undefined): Promise<void> {
   const tasks = [{ kind: "update", vm_id: id, created_unix_ms: 1, notes: ["The guest said: E: no space left"] }];
   await page.route(/\/v1\/tasks\?node=/, (route) => route.fulfill({ json: { tasks } }));
   await page.getByText("wiki could not be updated").waitFor();
-  await page.getByText("wiki does not answer").waitFor();
+  await page.getByText("wiki is not responding").waitFor();
   await page.getByRole("link", { name: "Open wiki" }).first().click();
   assert.equal(await page.getByRole("link", { name: "https://wiki.ppn" }).getAttribute("href"), "https://wiki.ppn");
   await page.getByText("The check failed <b>twice</b>").waitFor();
@@ -49,11 +49,11 @@ async function change(page: Page): Promise<void> {
   await page.getByRole("link", { name: "VM details" }).click();
   await page.getByRole("link", { name: "Change the app" }).click();
   await page.getByLabel("Or paste the Compose file").fill("services: {}");
-  await button(page, "Show what changes").click();
-  await page.getByText("This removes the .env").waitFor();
+  await button(page, "Preview changes").click();
+  await page.getByText("This removes the app’s current .env").waitFor();
   await look(page, "app-change");
   await page.getByLabel("Or paste the .env").fill("A=1");
-  await button(page, "Show what changes").click();
+  await button(page, "Preview changes").click();
   await button(page, "Apply to wiki").click();
   await page.getByRole("alert").getByText("wiki is not set up").waitFor();
   await look(page, "app-failed");
@@ -86,7 +86,7 @@ async function tiles(page: Page): Promise<void> {
   await button(page, "Create the app").click();
   await page.getByText("PASSWORD is not in .env").waitFor();
   await look(page, "app-compose");
-  await button(page, "Create it all the same").click();
+  await button(page, "Create anyway").click();
   await page.getByText("No such image").waitFor();
   assert.deepEqual(
     warned.map(({ compose }) => compose),
@@ -110,7 +110,7 @@ export async function apps(here: Visit): Promise<void> {
   Object.assign(wiki ?? {}, { health: "failed", update_result: "reverted", update_note: "the check failed <b>twice</b>" });
   const subject = { type: "vm", id: wiki?.id, name: "wiki" };
   standIn.scene.status.problems = [
-    problem("app-down", "error", { subject, title: "wiki does not answer" }),
+    problem("app-down", "error", { subject, title: "wiki is not responding" }),
     problem("update-failed", "warning", {
       subject,
       title: "wiki could not be updated",

@@ -21,17 +21,17 @@ export async function arm64(here: Visit): Promise<void> {
   try {
     const address = await standIn.listen();
     const page = await here.open(`${address}#/machines/attic`);
-    await page.getByText("Vote, relay, hold copies").waitFor();
-    assert.doesNotMatch(await page.getByRole("main").innerText(), /KVM|emulated|Room for VMs|Cordon|install PPN OS/);
+    await page.getByText("Voting, relaying, storing replicas").waitFor();
+    assert.doesNotMatch(await page.getByRole("main").innerText(), /KVM|emulated|Available for VMs|Cordon|install PPN OS/);
     await look(page, "arm64");
 
     await page.goto(`${address}#/vms/web`);
-    await page.getByText("attic runs no VMs, so a takeover first moves the copy").waitFor();
+    await page.getByText("attic does not run VMs, so a failover first moves the replica").waitFor();
     await button(page, "Move").click();
     assert.deepEqual(await offered(page.getByLabel("To", { exact: true })), ["cellar"]);
     await button(page, "Cancel").click();
     await button(page, "Protect").click();
-    assert.deepEqual(await offered(page.getByLabel("Where", { exact: true })), ["attic", "cellar"]);
+    assert.deepEqual(await offered(page.getByLabel("Replica machine", { exact: true })), ["attic", "cellar"]);
 
     await page.goto(`${address}#/folders`);
     assert.deepEqual(await offered(page.getByLabel("Machine", { exact: true })), ["cellar", "office"]);

@@ -1,11 +1,24 @@
+import { existsSync } from "node:fs";
 import { type Browser, chromium, type Page } from "playwright-core";
 
 export const SIZES = { desktop: { width: 1280, height: 800 }, tablet: { width: 820, height: 1100 }, phone: { width: 390, height: 800 } };
 export type Size = keyof typeof SIZES;
 
-/** Debian's Chromium. */
-export const launch = (): Promise<Browser> =>
-  chromium.launch({ executablePath: process.env.PPN_CHROMIUM ?? "/usr/bin/chromium", args: ["--disable-gpu"] });
+const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
+
+/** Debian's Chromium. The headless shell is preferred: it has the same engine, but draws no browser window around the page. */
+export function launch(...args: string[]): Promise<Browser> {
+  const executablePath = process.env.PPN_CHROMIUM ?? (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "/usr/bin/chromium");
+  return chromium.launch({ executablePath, args: ["--disable-gpu", ...args] });
+}
+
+/** Options that save CPU time in a test: fewer processes, and no optimising compiler for tabs that live for seconds. */
+export const LOW_CPU = [
+  "--in-process-gpu",
+  "--disable-software-rasterizer",
+  "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface", // replaces Playwright's list, which has the second
+  "--js-flags=--no-turbofan --no-maglev --single-threaded-gc --min-semi-space-size=16",
+];
 
 /** Waits until the page has been drawn, and has run the effects that follow a drawing. */
 export async function drawn(page: Page): Promise<void> {
@@ -15,8 +28,10 @@ export async function drawn(page: Page): Promise<void> {
 /** Waits until nothing on the page is loading. */
 export async function settled(page: Page): Promise<void> {
   await page.locator("h1").waitFor();
-  for (let calm = 0, tries = 0; calm < 3 && tries < 100; tries++) {
-    calm = (await page.locator("main .loading:not(dialog *)").count()) === 0 ? calm + 1 : 0;
-    await page.waitForTimeout(100);
-  }
+  await page.evaluate(async () => {
+    for (let calm = 0, tries = 0; calm < 3 && tries < 100; tries++) {
+      calm = document.querySelector("main .loading:not(dialog *)") === null ? calm + 1 : 0;
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+  });
 }

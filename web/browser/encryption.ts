@@ -23,7 +23,7 @@ void visit("n1", async (current) => {
 
   await current.step("a machine that is away is unlocked", async () => {
     await problem(page, "away").waitFor();
-    await card(page, "far").getByText("Waits for its key").waitFor();
+    await card(page, "far").getByText("Waiting for key").waitFor();
     await card(page, "far").getByText("Encrypted").waitFor();
     await look(page, "away");
     await button(problem(page, "away"), "Unlock").click();
@@ -42,12 +42,12 @@ void visit("n1", async (current) => {
     await go(page, "Home");
     await page.getByRole("link", { name: "New VM" }).first().click();
     await emptySystem(page);
-    const choice = page.getByRole("checkbox", { name: "Encrypt it" });
+    const choice = page.getByRole("checkbox", { name: "Encrypt this VM" });
     assert.ok(await choice.isChecked());
     await choice.uncheck();
     await page.getByRole("textbox", { name: "Name" }).fill("plain");
     await page.getByRole("checkbox", { name: "Allow emulation" }).check();
-    await page.getByRole("radio", { name: "Own size" }).check();
+    await page.getByRole("radio", { name: "Custom" }).check();
     await page.getByLabel("Memory (GiB)").fill("0.25");
     await page.getByLabel("CPUs", { exact: true }).fill("1");
     await page.getByLabel("Disk (GiB)").fill("1");
@@ -72,9 +72,9 @@ void visit("n1", async (current) => {
     await ppn("n1", "protect", "far", "--on", "n3");
     await run(labTool, "off", "n2");
     await go(page, "Home");
-    await button(problem(page, "takeover"), "Take over").click();
-    await page.getByRole("dialog").getByText("from its copy on n3").waitFor();
-    await confirm(page, /^Take over \d VM/);
+    await button(problem(page, "takeover"), "Fail over").click();
+    await page.getByRole("dialog").getByText("from its replica on n3").waitFor();
+    await confirm(page, /^Fail over \d VM/);
     await until("it runs on n1", async () => await vm("far").then((far) => far?.node === "n1" && far.state === "running"));
   });
 });

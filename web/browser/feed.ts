@@ -24,8 +24,8 @@ async function openSettings(page: Page): Promise<void> {
 async function passkey(page: Page): Promise<void> {
   await addAuthenticator(page);
   await go(page, "Settings");
-  await button(page, "Make the passkey").click();
-  await button(page, "Make the passkey").waitFor({ state: "hidden" });
+  await button(page, "Create a passkey").click();
+  await button(page, "Create a passkey").waitFor({ state: "hidden" });
 }
 
 async function follow(page: Page): Promise<void> {
@@ -63,7 +63,7 @@ async function current(page: Page): Promise<void> {
     .waitFor();
   await card(page, "PPN OS").getByText("Current", { exact: true }).waitFor();
   await openSettings(page);
-  await page.getByText("Nothing new").waitFor();
+  await page.getByText("Up to date").waitFor();
   await look(page, "feed-current");
 }
 
@@ -98,7 +98,7 @@ async function replace(page: Page): Promise<void> {
 
 /** The server lacks the file that the feed names. */
 async function missing(page: Page): Promise<void> {
-  await offer(page).getByText("It is not downloaded yet").waitFor();
+  await offer(page).getByText("The release has not been downloaded yet").waitFor();
   assert.equal(await button(page, "Approve and upgrade").count(), 0);
   await look(page, "feed-missing");
 }
@@ -107,14 +107,14 @@ async function check(page: Page): Promise<void> {
   await openSettings(page);
   await button(page, "Check now").click();
   await takeStep(page, "release-ready", "See what is new");
-  await page.getByText("Waits for approval").waitFor();
+  await page.getByText("Awaiting approval").waitFor();
   await offer(page).getByText(hash.slice(0, 16)).waitFor();
 }
 
 async function stop(page: Page): Promise<void> {
   await button(page, "Stop following").click();
   await confirm(page, "Stop following");
-  await page.getByText("The pool follows no feed").waitFor();
+  await page.getByText("The pool does not follow a release feed").waitFor();
   assert.equal(await offer(page).count(), 0);
   assert.equal((await upgrade()).feed, undefined);
 }

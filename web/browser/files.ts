@@ -17,10 +17,10 @@ async function download(page: Page, name: string): Promise<string> {
 }
 
 async function putBack(page: Page): Promise<void> {
-  await button(page, "Put back letters").waitFor();
+  await button(page, "Restore letters").waitFor();
   await page.getByLabel("Find in this folder").fill("OFFER");
   await button(page, "Search all folders").click();
-  await button(page, "Put back offer.txt").click();
+  await button(page, "Restore offer.txt").click();
   await page.getByText("1 file was put back").waitFor();
   await assertAccessible(page);
   for (const size of ["desktop", "phone"] as const) {
@@ -58,7 +58,7 @@ await visit(putsBack ? "n2" : "n1", (here) =>
   here.step("the owner gets files from a backup", async () => {
     const page = await here.open(await here.link());
     await page.getByRole("link", { name: "Backups" }).first().click();
-    await button(page, "Files of shop").click();
+    await button(page, "Files in shop").click();
     await (putsBack ? putBack(page) : fetchFiles(page));
   }),
 );

@@ -99,7 +99,7 @@ async function moveIn(page: Page): Promise<void> {
   await pictures(page, "move-in");
   await dialog.getByLabel("Password").fill("secret");
   await confirm(page, "Copy from a NAS");
-  await page.getByText("Done, with failures").waitFor();
+  await page.getByText("Done, with errors").waitFor();
   await button(page, "Show 1 failure").click();
   await dialog.getByText("locked.xlsx").waitFor();
   await pictures(page, "failures");
@@ -107,7 +107,7 @@ async function moveIn(page: Page): Promise<void> {
   assert.match(await smb("owner", "Shared", `ls ${OFFER}`), /offer\.txt.* Mar +[45] .* 2014/);
   assert.match(await smb("owner", "Shared", 'get "._plan 🙂.pdf" -'), /made by a Mac/);
   writeFileSync(join(work, "nas", "late.txt"), "the last change\n");
-  await button(card(page, "Moving in"), /^Copy again/).click();
+  await button(card(page, "Import files"), /^Copy again/).click();
   await confirm(page, /^Copy again/);
   await until("the last change has come", async () => (await smb("owner", "Shared", "get late.txt -")).includes("the last change"));
 }
@@ -137,7 +137,7 @@ async function folders(page: Page): Promise<void> {
   assert.match(await smb("Ben", "payroll", "ls"), /ACCESS_DENIED/);
   await openPerson(page, "Ben");
   await page.getByLabel("payroll").selectOption("read");
-  await succeeds(page, page.getByText("The access of Ben to payroll is saved"));
+  await succeeds(page, page.getByText("Updated Ben’s access to payroll"));
   await pictures(page, "person");
   assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
   assert.match(await smb("Ben", "payroll", "put - more.txt"), /ACCESS_DENIED/);
@@ -167,12 +167,12 @@ async function employee(page: Page, here: Visit): Promise<void> {
 async function backUp(page: Page): Promise<void> {
   const dialog = page.getByRole("dialog");
   await go(page, "Backups");
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await dialog.getByRole("radio", { name: /^NAS/ }).check();
   await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${NAS}\\backup\\ppn`);
-  await dialog.getByLabel("User", { exact: true }).fill("anna");
-  await dialog.getByLabel("Password of that user").fill("secret");
-  await confirm(page, "Add the place");
+  await dialog.getByLabel("Username", { exact: true }).fill("anna");
+  await dialog.getByLabel("Share password").fill("secret");
+  await confirm(page, "Add destination");
   await confirm(page, "Done");
   await succeeds(page, page.getByText(/^Backed up/));
 }
@@ -180,11 +180,11 @@ async function backUp(page: Page): Promise<void> {
 async function putBack(page: Page): Promise<void> {
   assert.match(await smb("Anna", "Shared", `rm ${OFFER}; get ${OFFER} -`), /OBJECT_NAME_NOT_FOUND/);
   await go(page, "Folders");
-  await button(page, "Get files from a backup").click();
+  await button(page, "Restore files from a backup").click();
   await succeeds(page, button(page.getByRole("dialog"), "Shared"));
   await page.getByLabel("Find in this folder").fill("offer");
   await button(page, "Search all folders").click();
-  await button(page, /^Put back .*offer\.txt$/).click();
+  await button(page, /^Restore .*offer\.txt$/).click();
   await succeeds(page, page.getByText("1 file was put back"));
   await pictures(page, "put-back");
   await page.keyboard.press("Escape");
@@ -201,7 +201,7 @@ async function fill(page: Page): Promise<void> {
 
 async function grow(page: Page): Promise<void> {
   await button(problem(page, "guest-disk-full"), "Grow the disk").click();
-  await page.getByText("People can work on").waitFor();
+  await page.getByText("without interrupting anyone’s work").waitFor();
   await pictures(page, "grow");
   await confirm(page, "Grow");
   await page
@@ -214,16 +214,16 @@ async function grow(page: Page): Promise<void> {
 }
 
 async function isProtected(page: Page): Promise<void> {
-  await page.getByText("Copy on n3", { exact: true }).waitFor();
+  await page.getByText("Replica on n3", { exact: true }).waitFor();
   await pictures(page, "home");
 }
 
 async function takeOver(page: Page): Promise<void> {
-  await button(problem(page, "takeover"), "Take over").click();
+  await button(problem(page, "takeover"), "Fail over").click();
   await page.getByText("files will run on n3").waitFor();
   assert.doesNotMatch(await page.getByRole("dialog").innerText(), /office/);
   await pictures(page, "take-over");
-  await confirm(page, "Take over 1 VM");
+  await confirm(page, "Fail over 1 VM");
 }
 
 async function afterwards(page: Page): Promise<void> {

@@ -24,7 +24,7 @@ async function address(page: Page, report: Report): Promise<void> {
   await page.getByRole("listitem").getByText("\\\\FILES", { exact: true }).waitFor();
   await look(page, "folders");
   report({ lan_state: "unreachable" });
-  await page.getByText("The office does not reach it").waitFor();
+  await page.getByText("Not reachable from the office").waitFor();
   assert.doesNotMatch(await page.locator("main").innerText(), /FILES|192\.168\.1\.40|Running/);
 }
 
@@ -67,9 +67,9 @@ async function passkeyAndConversion(page: Page): Promise<void> {
   await openWith(403, { error: { code: "signature", message: "" } });
   await button(page, "Use the passkey").waitFor();
   await openWith(200, { ...appStatus("", false), outdated: true });
-  await page.getByText("Nobody can open the folders until").waitFor();
+  await page.getByText("The folders are unavailable while").waitFor();
   await page.getByRole("link", { name: "Convert" }).click();
-  await button(page, "Show what changes").waitFor();
+  await button(page, "Preview changes").waitFor();
 }
 
 export async function folders(here: Visit): Promise<void> {
@@ -88,9 +88,9 @@ export async function folders(here: Visit): Promise<void> {
     await go(page, "Folders");
     await address(page, report);
     report({ disk_usage: { used_bytes: GIB, total_bytes: GIB, level: "full", grows_live: true } });
-    await page.getByText("Deleted files still take room").waitFor();
+    await page.getByText("Deleted files still use disk space").waitFor();
     await rightsAndFailures(page);
-    await button(page, "Get files from a backup").click();
+    await button(page, "Restore files from a backup").click();
     await page.getByRole("dialog").getByLabel("Backup", { exact: true }).waitFor();
     await page.keyboard.press("Escape");
     await usbDisk(page, report);

@@ -29,17 +29,20 @@ await visit("n1", (here) =>
   here.step("a device switches HTTPS on, and gets the root", async () => {
     await opens(here, "http://pool.ppn/");
     const page = await here.open("http://pool.ppn/#/settings/https");
-    await button(page, "Switch HTTPS on").waitFor();
+    await button(page, "Turn on HTTPS").waitFor();
     await check(page, "https-off");
-    await button(page, "Switch HTTPS on").click();
+    await button(page, "Turn on HTTPS").click();
     await until("the browser warns", () =>
       here.open("https://pool.ppn/").then(
         () => false,
         (error: unknown) => String(error).includes("ERR_CERT_AUTHORITY_INVALID"),
       ),
     );
-    await page.getByText("Insecure download blocked").waitFor();
-    const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "get the root certificate" }).click()]);
+    await page.getByText("your browser may block the download").waitFor();
+    const [file] = await Promise.all([
+      page.waitForEvent("download"),
+      page.getByRole("link", { name: "download the root certificate" }).click(),
+    ]);
     await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", await file.path());
   }),
 );
@@ -49,8 +52,8 @@ await visit("n1", async (here) => {
     const owner = await here.open(await here.link());
     await owner.getByRole("link", { name: "Settings" }).click();
     await owner.getByRole("link", { name: "HTTPS", exact: true }).click();
-    await button(owner, "Switch HTTP off").click();
-    await confirm(owner, "Switch it off");
+    await button(owner, "Turn off HTTP").click();
+    await confirm(owner, "Turn off");
     await owner.getByText("Only https://pool.ppn").waitFor();
     await check(owner, "https-on");
     const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone, userAgent: "Mozilla/5.0 (iPhone)" });

@@ -1,5 +1,4 @@
 // For tests of the page against a real lab. The script that starts them has made the lab (tests/lib/web.sh).
-import axe from "axe-core";
 import assert from "node:assert/strict";
 import { type ChildProcessByStdio, execFile, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
@@ -10,7 +9,8 @@ import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
-import { launch, settled, SIZES } from "./chromium";
+import { seriousViolations } from "./axe";
+import { launch, LOW_CPU, settled, SIZES } from "./chromium";
 import { speakNonsense } from "./nonsense";
 
 /** Only a test that fails waits this long. On a busy machine a guest needs minutes to boot. */
@@ -54,16 +54,7 @@ export async function confirm(page: Page, name: string | RegExp): Promise<void> 
 
 export async function assertAccessible(page: Page): Promise<void> {
   await settled(page);
-  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(() =>
-    (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"], preload: false }),
-  );
-  const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
-  assert.deepEqual(
-    serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)),
-    [],
-    `axe on ${page.url()}`,
-  );
+  assert.deepEqual(await seriousViolations(page), [], `axe on ${page.url()}`);
 }
 
 /** Checks the screen, and leaves its picture in the folder PPN_SCREENSHOTS, if that is set. */
@@ -161,7 +152,7 @@ export class Visit {
 }
 
 export async function visit(node: string, story: (visit: Visit) => Promise<void>): Promise<void> {
-  const current = new Visit(await launch(), node);
+  const current = new Visit(await launch(...LOW_CPU), node);
   try {
     await story(current);
   } catch (thrown) {

@@ -1,7 +1,7 @@
 // The page of n2, which is away and has the admin key; tests/system/encryption/keys-away-devices starts it.
 import { assertAccessible, button, confirm, visit } from "./lab";
 
-const HINT = /tablet only looks for now\.\s*On a machine at home, run: ppn device unlock tablet/;
+const HINT = /tablet has view-only access until you unlock it\.\s*On a machine at its usual location, run: ppn device unlock tablet/;
 
 void visit("n2", async (current) => {
   const page = await current.open(await current.link());
@@ -12,7 +12,7 @@ void visit("n2", async (current) => {
   await current.step("a new device that may operate", async () => {
     await button(page, "Add a device").click();
     await dialog.getByLabel("Name", { exact: true }).fill("tablet");
-    await dialog.getByLabel("Address of that machine").fill("10.99.0.1");
+    await dialog.getByLabel("Machine address").fill("10.99.0.1");
     await choose(/^Operate/);
     await confirm(page, "Add the device");
     await dialog.getByText(HINT).waitFor();
@@ -21,12 +21,12 @@ void visit("n2", async (current) => {
   });
 
   await current.step("a right that is taken and given again", async () => {
-    await button(page, "Change the right of tablet").click();
-    await choose(/^Look/);
+    await button(page, "Change access for tablet").click();
+    await choose(/^View/);
     await confirm(page, "Save");
-    await button(page, "Change the right of tablet").click();
+    await button(page, "Change access for tablet").click();
     await choose(/^Operate/);
     await button(dialog, "Save").click();
-    await dialog.getByRole("alert").filter({ hasText: "The right is saved" }).filter({ hasText: HINT }).waitFor();
+    await dialog.getByRole("alert").filter({ hasText: "The access level was saved" }).filter({ hasText: HINT }).waitFor();
   });
 });

@@ -30,13 +30,13 @@ async function joining(page: Page): Promise<void> {
   await run(labTool, "off", "n4");
 
   await button(page, "Add a machine").click();
-  await button(page, "n2 asks: compare the words").click();
+  await button(page, "n2 wants to join: compare the words").click();
   await confirm(page, "The words match: admit");
 
   await button(page, "Add a machine").click();
   await page.getByRole("radio", { name: "Invite" }).check();
   await page.getByRole("radio", { name: "Rented" }).check();
-  await button(page, "Make an invite").click();
+  await button(page, "Create an invite").click();
   await button(page, "Copy the invite").waitFor();
   await assertAccessible(page);
   writeFileSync(join(folder, "token"), await page.getByRole("dialog").locator("code").first().innerText(), { mode: 0o600 });
@@ -61,7 +61,7 @@ async function stick(page: Page): Promise<void> {
   await page.getByLabel("Wi-Fi", { exact: true }).fill("Büro");
   await page.getByLabel("Wi-Fi password").fill(password);
   await button(page, "Download ppn.txt").click();
-  await page.getByText("There is a machine n2 already").waitFor();
+  await page.getByText("A machine named n2 already exists").waitFor();
   await assertAccessible(page);
   await page.getByLabel("Name", { exact: true }).fill("attic");
   const [download, asked] = await Promise.all([
@@ -93,7 +93,7 @@ async function labels(page: Page): Promise<void> {
   assert.equal((await machine("n1"))?.labels.room, "cellar");
   await button(page, "Remove the label room").click();
   await page.getByText("room=cellar").waitFor({ state: "detached" });
-  await page.getByRole("img", { name: "Memory was at most" }).waitFor();
+  await page.getByRole("img", { name: "Memory peaked at" }).waitFor();
   await assertAccessible(page);
 }
 
@@ -101,7 +101,7 @@ async function checks(page: Page): Promise<void> {
   await button(page, "Run the checks").click();
   await page
     .getByRole("dialog")
-    .getByText(/no channel to tell you/i)
+    .getByText(/the pool cannot notify you/i)
     .waitFor();
   await assertAccessible(page);
   await button(page, "Close").click();
@@ -115,18 +115,18 @@ async function protect(page: Page): Promise<void> {
   await button(page, "Uncordon").click();
   await go(page, "Home");
   await page.getByRole("heading", { name: "If n2 fails" }).waitFor();
-  await button(problem(page, "no-copy"), "Keep a copy").click();
-  await confirm(page, "Keep a copy");
-  await card(page, "web").getByText("Copy on n1").waitFor();
+  await button(problem(page, "no-copy"), "Create a replica").click();
+  await confirm(page, "Create a replica");
+  await card(page, "web").getByText("Replica on n1").waitFor();
   await openMachine(page, "n2");
   await page.getByText(/web would start on n1 after a takeover, with data \d+ s old/).waitFor();
 }
 
 async function drain(page: Page): Promise<void> {
-  await button(page, "Move its VMs away").first().click();
-  await page.getByRole("dialog").getByText("Goes to n1").waitFor();
+  await button(page, "Move all VMs").first().click();
+  await page.getByRole("dialog").getByText("Moves to n1").waitFor();
   await assertAccessible(page);
-  await confirm(page, "Move them");
+  await confirm(page, "Move VMs");
   assert.deepEqual([(await vm())?.node, (await machine("n2"))?.cordoned], ["n1", true]);
   await button(page, "Uncordon").click();
 }
@@ -164,7 +164,7 @@ async function cancel(page: Page): Promise<void> {
   await page.getByRole("heading", { name: "Running now" }).waitFor({ state: "detached" });
   assert.equal((await curl(`/v1/tasks/${id}`)).task.state, "cancelled");
   await page.getByRole("searchbox").fill("drain n2");
-  await page.getByRole("listitem").filter({ hasText: "Drain n2" }).getByText("on n1, in the page").waitFor();
+  await page.getByRole("listitem").filter({ hasText: "Drain n2" }).getByText("on n1, in the web UI").waitFor();
 }
 
 async function contact(page: Page): Promise<void> {
@@ -201,15 +201,15 @@ async function revoke(page: Page): Promise<void> {
 
 async function sessions(here: Visit, page: Page): Promise<void> {
   await page.reload();
-  await page.getByText("as n1 sees it").waitFor();
+  await page.getByText("as seen from n1").waitFor();
   const tab = await here.open(new URL(page.url()).origin);
-  await tab.getByRole("heading", { name: "This page opens with a link" }).waitFor();
+  await tab.getByRole("heading", { name: "You need a sign-in link" }).waitFor();
   await assertAccessible(tab);
   await tab.evaluate(() => sessionStorage.setItem("ppn-token", "00"));
   await tab.reload();
   await tab.getByRole("heading", { name: "This session has ended" }).waitFor();
   await tab.goto(await here.link());
-  await tab.getByText("as n1 sees it").waitFor();
+  await tab.getByText("as seen from n1").waitFor();
 }
 
 await visit("n1", async (here) => {

@@ -23,7 +23,7 @@ await visit("n1", async (here) => {
     await page.getByText(/checks passed/).click();
     await shows(page, "checks", /member of .* as n2/);
     await button(page, "Close").click();
-    await button(page, "Read its log").click();
+    await button(page, "View log").click();
     await shows(page, "log", /<b>text<\/b> \?/);
     await button(page, "Close").click();
   });
@@ -35,8 +35,8 @@ await visit("n1", async (here) => {
   });
   await here.step("a reboot", async () => {
     await button(page, "Reboot").click();
-    await page.getByText("Keeps running on n1, and comes back.").waitFor();
-    await shows(page, "reboot", "Is shut down and started again");
+    await page.getByText("Keeps running on n1, then moves back.").waitFor();
+    await shows(page, "reboot", "Will be shut down and started again");
     await confirm(page, "Reboot");
   });
   await here.step("a restore in place", async () => {

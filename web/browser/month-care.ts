@@ -34,7 +34,7 @@ const schedule = async () =>
 
 /** A backup that the schedule has begun goes on, and would keep its VM busy during the next step. */
 async function endSchedule(page: Page): Promise<void> {
-  await act(page, "End the schedule", "End it");
+  await act(page, "Turn off the schedule", "Turn off");
   await until("no task runs", async () =>
     (await told<{ tasks: { finished: boolean }[] }>("tasks")).tasks.every(({ finished }) => finished),
   );
@@ -43,13 +43,13 @@ async function endSchedule(page: Page): Promise<void> {
 export const backups: Part = async (page) => {
   await go(page, "backups");
   await look(page, "backups-empty");
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await choose(page, "Mounted disk");
   await field(page, "Folder").fill("usb");
-  await isRefused(dialog(page), "Add the place", /whole path/);
+  await isRefused(dialog(page), "Add destination", /whole path/);
   await field(page, "Folder").fill(USB);
   await look(page, "add-place");
-  await confirm(page, "Add the place");
+  await confirm(page, "Add destination");
   writeFileSync(join(WORK, "password"), await page.locator("dt:text-is('Password') + dd").innerText());
   await run("restic", "--no-cache", "--no-lock", "--password-file", join(WORK, "password"), "--repo", USB, "cat", "config");
   await look(page, "printed");
@@ -63,22 +63,22 @@ export const backups: Part = async (page) => {
   await button(page, "Change the schedule").click();
   await field(page, "At").fill("12:30");
   await field(page, "Months").fill("");
-  await field(page, "Prove").selectOption("never");
+  await field(page, "Test restore").selectOption("never");
   await look(page, "schedule");
   await confirm(page, "Save and delete older backups");
   assert.deepEqual([(await schedule())?.keep, (await schedule())?.at], ["7d,4w", "12:30"]);
-  await act(page, "Leave out shop", "Leave out");
+  await act(page, "Exclude shop", "Exclude");
   await vmIs("shop", { no_backup: true });
-  await button(page, "Take in shop").click();
+  await button(page, "Include shop").click();
   await vmIs("shop", { no_backup: false });
   await endSchedule(page);
   assert.equal(await schedule(), null);
   await act(page, "Back up web now", "Back up");
-  await act(page, "Prove web", "Prove");
-  await sees(page, /Proven .*, up in \d+ s/);
+  await act(page, "Test restore web", "Test restore");
+  await sees(page, /Tested .*, booted in \d+ s/);
   await look(page, "backups");
   await button(page, "Restore web").click();
-  await tick(page, "Start it", false);
+  await tick(page, "Start the new VM", false);
   await look(page, "restore");
   await confirm(page, "Restore");
   await page.waitForURL("**/#/vms/web-restored");
@@ -88,22 +88,22 @@ export const backups: Part = async (page) => {
 
 async function forget(page: Page, place: string): Promise<void> {
   await button(page, `Forget ${place}`).click();
-  await tick(page, "I have the printed page");
+  await tick(page, "I have the printed recovery sheet");
   await confirm(page, "Forget");
 }
 
 export const places: Part = async (page) => {
   await go(page, "backups");
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await choose(page, "SSH server");
   await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
-  await button(dialog(page), "Add the place").click();
+  await button(dialog(page), "Add destination").click();
   await sees(dialog(page), /SHA256:/);
-  await isRefused(dialog(page), "Yes, go on", /authorized_keys/);
+  await isRefused(dialog(page), "Yes, continue", /authorized_keys/);
   await look(page, "add-nas");
   writeFileSync(join(WORK, "anna/.ssh/authorized_keys"), /ssh-ed25519 \S+ ppn-backup/.exec(await dialog(page).innerText())?.[0] ?? "");
-  await confirm(page, "Yes, go on");
-  await sees(dialog(page), "You need your own login");
+  await confirm(page, "Yes, continue");
+  await sees(dialog(page), "You also need your own login");
   const password = await dialog(page).locator(".exact").nth(1).innerText();
   await button(page, "Done").click();
   assert.equal((await schedule())?.place, NAS);
@@ -111,34 +111,34 @@ export const places: Part = async (page) => {
 
   // As after a fire: the places are known only from their pages.
   await forget(page, NAS);
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await choose(page, "SSH server");
   await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
-  await field(page, "Password from the printed page").fill(password);
-  await button(dialog(page), "Add the place").click();
+  await field(page, "Backup password").fill(password);
+  await button(dialog(page), "Add destination").click();
   await sees(dialog(page), /SHA256:/);
-  await confirm(page, "Yes, go on");
-  await button(page, `Print the password of ${NAS}`).waitFor();
+  await confirm(page, "Yes, continue");
+  await button(page, `Print the password for ${NAS}`).waitFor();
   await forget(page, `n1:${USB}`);
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await choose(page, "Mounted disk");
   await field(page, "Folder").fill(USB);
-  await isRefused(dialog(page), "Add the place", /password/);
-  await field(page, "Password from the printed page").fill(readFileSync(join(WORK, "password"), "utf8"));
-  await confirm(page, "Add the place");
-  await button(page.locator(".toast").filter({ hasText: "has backups already" }), "Close the message").click();
-  await button(page, `Print the password of n1:${USB}`).click();
+  await isRefused(dialog(page), "Add destination", /password/);
+  await field(page, "Backup password").fill(readFileSync(join(WORK, "password"), "utf8"));
+  await confirm(page, "Add destination");
+  await button(page.locator(".toast").filter({ hasText: "already contains backups" }), "Close the message").click();
+  await button(page, `Print the password for n1:${USB}`).click();
   await sees(dialog(page), readFileSync(join(WORK, "password"), "utf8"));
   await button(page, "Done").click();
   await button(page, "Restore a VM").click();
-  await field(page, "Place").selectOption({ label: `n1:${USB}` });
+  await field(page, "Destination").selectOption({ label: `n1:${USB}` });
   await field(page, "VM").selectOption({ label: "shop" });
   await field(page, "Name of the new VM").fill("shop-old");
   await confirm(page, "Restore");
   await vmIs("shop-old", { state: "running" });
   await ppn("n1", "kill", "shop-old");
   await go(page, "backups");
-  await act(page, "Make a schedule", "Save");
+  await act(page, "Create a schedule", "Save");
   assert.equal((await schedule())?.keep, "7d,4w,12m");
   await endSchedule(page);
 };
@@ -157,11 +157,11 @@ export const alerts: Part = async (page) => {
   await once(server, "listening");
   await go(page, "settings/alerts");
   await act(page, "Add a channel", "Add the channel", { Address: `http://${DESK}:8001/topic`, Token: "sesame" });
-  await pressAndSee(page, "Send a test to ntfy", "has taken a test message");
+  await pressAndSee(page, "Send a test to ntfy", "accepted the test message");
   assert.match(heard.join(), /^\/topic Bearer sesame ./);
   server.close();
   await button(page, "Add a channel").click();
-  await choose(page, "Mail");
+  await choose(page, "Email");
   await field(page, "Send to").fill("anna@example.org");
   await field(page, "Mail server").fill(`${DESK}:8001`);
   await page.getByText("More options").click();
@@ -199,7 +199,7 @@ export const devices: Part = async (page) => {
   const mayOf = async () =>
     (await told<{ devices: { name: string; may: string }[] }>("devices")).devices.find(({ name }) => name === "laptop")?.may;
   await go(page, "settings");
-  await act(page, "Add a device", "Add the device", { Name: "laptop", "Address of that machine": "10.99.0.1" });
+  await act(page, "Add a device", "Add the device", { Name: "laptop", "Machine address": "10.99.0.1" });
   await page.getByRole("img", { name: "QR code for laptop" }).waitFor();
   await look(page, "code");
   const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Save the file" }).click()]);
@@ -207,8 +207,8 @@ export const devices: Part = async (page) => {
   assert.match(readFileSync(await file.path(), "utf8"), /PrivateKey = .{44}\n[^]*Endpoint = 10\.99\.0\.1:/);
   await button(page, "Done").click();
   assert.equal(await mayOf(), "look");
-  await button(page, "Change the right of laptop").click();
-  await choose(page, "Reach VMs");
+  await button(page, "Change access for laptop").click();
+  await choose(page, "VMs only");
   await confirm(page, "Save");
   assert.equal(await mayOf(), "nothing");
   await look(page, "devices");
@@ -258,7 +258,7 @@ export const phone: Part = async (page, here) => {
   }
   await looks.close();
   await go(page, "settings/devices");
-  await button(page, "Change the right of phone").click();
+  await button(page, "Change access for phone").click();
   await choose(page, "Operate");
   await confirm(page, "Save");
 

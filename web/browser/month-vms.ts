@@ -31,16 +31,16 @@ async function upload(page: Page, file: string): Promise<void> {
 }
 
 async function fillSmall(page: Page, name: string): Promise<void> {
-  await choose(page, "Own size");
+  await choose(page, "Custom");
   for (const [label, text] of Object.entries({ CPUs: "1", "Memory (GiB)": "0.1875", "Disk (GiB)": "0.25", Name: name }))
     await field(page, label).fill(text);
   await tick(page, "Allow emulation");
-  await sees(page, /It goes to n[12]\./);
+  await sees(page, /This VM will run on n[12]\./);
 }
 
 export const firstVm: Part = async (page) => {
   await go(page, "new");
-  await choose(page, "An empty system");
+  await choose(page, "A plain VM");
   await button(page, "Add a disk or an ISO").click();
   writeFileSync(join(WORK, "page.qcow2"), `<!DOCTYPE html><html>${MARKUP}</html>`);
   await field(page, "File").setInputFiles(join(WORK, "page.qcow2"));
@@ -48,12 +48,12 @@ export const firstVm: Part = async (page) => {
   await look(page, "upload");
   await upload(page, join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
   await page.getByRole("radio", { name: /^tiny/, checked: true }).waitFor();
-  await sees(page, "No machine can take it now.");
+  await sees(page, "No machine can run this VM right now.");
   for (const size of ["Large", "Medium", "Small"]) await choose(page, size);
   await fillSmall(page, "web");
   await page.getByText("The other machine").click();
   await field(page, "Password").fill("open sesame");
-  await tick(page, "Show what I type");
+  await tick(page, "Show password");
   await field(page, "SSH keys").fill(readFileSync(join(WORK, "key"), "utf8"));
   await isRefused(page, "Create VM", /private key/);
   assert.equal(await field(page, "Password").inputValue(), "open sesame");
@@ -61,7 +61,7 @@ export const firstVm: Part = async (page) => {
   await page.getByText("More options").click();
   await field(page, "Machine").selectOption("n2");
   await field(page, "User data for cloud-init").fill('#cloud-config\n{"bootcmd": ["echo from-user-data >/dev/ttyS0"]}');
-  await sees(page, "It goes to n2.");
+  await sees(page, "This VM will run on n2.");
   await look(page, "new");
 
   // The node gets the first request, and its answer is lost.
@@ -73,7 +73,7 @@ export const firstVm: Part = async (page) => {
     },
     { times: 1 },
   );
-  await isRefused(page, "Create VM", /did not answer/);
+  await isRefused(page, "Create VM", /did not respond/);
   await vmIs("web", { node: "n2", memory_bytes: 192 * MIB });
   await button(page, "Create VM").click();
   await page.waitForURL("**/#/vms/web/console");
@@ -143,7 +143,7 @@ export const consoles: Part = async (page) => {
 
 export const download: Part = async (page) => {
   await go(page, "new");
-  await choose(page, "An empty system");
+  await choose(page, "A plain VM");
   await button(page, "Show other releases").click();
   await choose(page, "Halting 1");
   await fillSmall(page, "web");
@@ -151,7 +151,7 @@ export const download: Part = async (page) => {
   await field(page, "Name").fill("shop");
   await page.getByText("More options").click();
   await field(page, "Group").fill("sales");
-  await tick(page, "Keep a copy", false);
+  await tick(page, "Keep a replica", false);
   await tick(page, "Keep it off rented");
   await button(page, "Create VM").click();
   await page.waitForURL("**/#/vms/shop/console");
@@ -161,7 +161,7 @@ export const download: Part = async (page) => {
 export const power: Part = async (page) => {
   await go(page, "vms/web");
   await act(page, "Resize", "Resize", { "Memory (GiB)": "0.25", "Disk (GiB)": "0.5" });
-  await sees(page, /It gets 256 MiB of memory/);
+  await sees(page, /The VM will have 256 MiB of memory/);
   await act(page, "Restart", "Restart");
   await vmIs("web", { state: "running", memory_bytes: 256 * MIB, disk_bytes: GIB / 2, pending: undefined });
   await until("web answers", () =>
@@ -174,8 +174,8 @@ export const power: Part = async (page) => {
   await vmIs("web", { state: "stopped" });
   await go(page, "vms/shop");
   await button(page, "Stop").click();
-  await tick(page, "Cut the power");
-  await confirm(page, "Cut the power");
+  await tick(page, "Power off immediately");
+  await confirm(page, "Force stop");
   await vmIs("shop", { state: "stopped" });
   await button(page, "Start").click();
   await vmIs("shop", { state: "running" });
@@ -212,7 +212,7 @@ export const snapshots: Part = async (page) => {
   assert.deepEqual(await names(), ["before-update"]);
   await button(page, "Clone").click();
   await field(page, "From").selectOption("before-update");
-  await tick(page, "Start it", false);
+  await tick(page, "Start the new VM", false);
   await confirm(page, "Clone");
   await page.waitForURL("**/#/vms/web-clone");
   await vmIs("web-clone", { state: "stopped" });
@@ -224,7 +224,7 @@ export const changes: Part = async (page) => {
   await page.waitForURL("**/#/vms/test");
   await button(page, "Options").click();
   await field(page, "Group").fill("trial");
-  await tick(page, "Start it again", false);
+  await tick(page, "Restart after a crash", false);
   await tick(page, "Keep it on", false);
   await confirm(page, "Save");
   await vmIs("test", { group: "trial", restart: "never", required_node: undefined });
@@ -235,7 +235,7 @@ export const move: Part = async (page) => {
   const to = (await vms()).find(({ name }) => name === "shop")?.node === "n1" ? "n2" : "n1";
   await button(page, "Move").click();
   await field(page, "To").selectOption(to);
-  await sees(page, `It moves to ${to}.`);
+  await sees(page, `The VM will move to ${to}.`);
   await look(page, "move");
   await confirm(page, "Move");
   await vmIs("shop", { node: to, state: "running" });
@@ -245,15 +245,15 @@ export const copy: Part = async (page) => {
   await go(page, "vms/shop");
   await act(page, "Protect", "Save");
   await sees(page, /On n[12], \d+ \w+ old/);
-  await pressAndSee(page, "Update the copy now", "The copy is being updated.");
+  await pressAndSee(page, "Update the replica now", "Updating the replica.");
   await button(page, "Protect").click();
-  await field(page, "Updated").selectOption("600");
+  await field(page, "Update interval").selectOption("600");
   await look(page, "protect");
   await confirm(page, "Save");
   await vmIs("shop", { copy: "own", copy_every_s: 600 });
   await button(page, "Protect").click();
-  await tick(page, "Keep a copy", false);
-  await confirm(page, "Delete the copy");
+  await tick(page, "Keep a replica", false);
+  await confirm(page, "Delete the replica");
   await vmIs("shop", { copy: "off" });
 };
 
@@ -262,18 +262,18 @@ export const ports: Part = async (page) => {
     (await told<{ ports: { port: number; domain: string }[] }>("publish")).ports.map(({ port, domain }) => domain || port);
   await go(page, "vms/shop");
   await button(page, "Publish").click();
-  await field(page, "Answers at").selectOption("n1");
+  await field(page, "Listen on").selectOption("n1");
   await look(page, "publish");
   await confirm(page, "Publish");
   await button(page, "Publish").click();
   await choose(page, "A domain");
   await field(page, "Domain").fill("https://Shop.example.com/");
-  await field(page, "Answers at").selectOption("n1");
+  await field(page, "Listen on").selectOption("n1");
   await confirm(page, "Publish");
   await page.getByRole("link", { name: "shop.example.com" }).waitFor();
   assert.deepEqual((await published()).sort(), [8080, "shop.example.com"]);
   await pressAndSee(page, "Copy the IPv4 address", "Copied");
-  await button(page, "Show an hour").click();
+  await button(page, "Show last hour").click();
   await page.locator(".graph canvas").first().waitFor();
   await look(page, "vm");
   for (const name of ["port 8080", "shop.example.com"]) await act(page, `Unpublish ${name}`, "Unpublish");
@@ -302,7 +302,7 @@ export const insert: Part = async (page) => {
   await vmIs("office", { iso2: "setup-cd" });
   await look(page, "vm-iso");
   await ppn("n1", "kill", "office");
-  await sees(page, "Waits until it runs");
+  await sees(page, "Waiting for the VM to start");
 };
 
 export const trash: Part = async (page) => {
@@ -321,7 +321,7 @@ export const trash: Part = async (page) => {
   await vmIs("test-2", { state: "stopped" });
   await remove("test-2");
   await go(page, "settings/trash");
-  for (const name of ["office", "test-2"]) await act(page, `Delete ${name} for good`, "Delete for good");
+  for (const name of ["office", "test-2"]) await act(page, `Delete ${name} permanently`, "Delete permanently");
   await sees(page, "The trash is empty");
   assert.deepEqual((await told<{ vms: unknown[] }>("trash")).vms, []);
 };
@@ -329,8 +329,8 @@ export const trash: Part = async (page) => {
 export const lost: Part = async (page) => {
   await run(LAB, "off", "n2");
   await go(page, "vms/web");
-  await sees(page, "Its machine n2 does not answer.");
+  await sees(page, "The machine n2 is not responding.");
   await look(page, "vm-lost");
-  await act(page, "Remove web", "Give it up");
+  await act(page, "Remove web", "Abandon VM");
   await until("web is gone", async () => !(await vms()).some(({ name }) => name === "web"));
 };

@@ -69,11 +69,11 @@ async function addPerson(page: Page): Promise<string> {
 async function backUp(page: Page): Promise<void> {
   await inGuest(page, "echo 4200 euros >/disk/offer.txt; sync");
   await go(page, "Backups");
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await run(plug, "n2", "Elements");
   await page.getByLabel("Erase this disk").check();
   await look(page, "disk");
-  await confirm(page, "Erase and add the place");
+  await confirm(page, "Erase and add destination");
   await confirm(page, "Done");
   await page.getByText(/^Backed up/).waitFor();
   await look(page, "backups");
@@ -81,7 +81,7 @@ async function backUp(page: Page): Promise<void> {
 
 async function fetchFile(page: Page, picture: string): Promise<void> {
   await go(page, "Backups");
-  await button(page, "Files of files").click();
+  await button(page, "Files in files").click();
   await button(page, "@sda1").click();
   const file = await download(button(page, "Download offer.txt"));
   assert.equal(readFileSync(await file.path(), "utf8"), "4200 euros\n");
@@ -96,12 +96,12 @@ async function takeOver(page: Page): Promise<void> {
   await look(page, "home");
   await page.setViewportSize(SIZES.phone);
   await run(labTool, "off", "n1");
-  await button(problem(page, "takeover"), "Take over").waitFor();
+  await button(problem(page, "takeover"), "Fail over").waitFor();
   await look(page, "lost");
-  await button(problem(page, "takeover"), "Take over").click();
+  await button(problem(page, "takeover"), "Fail over").click();
   await page.getByText("files will run on n2").waitFor();
   await look(page, "takeover");
-  await confirm(page, "Take over 1 VM");
+  await confirm(page, "Fail over 1 VM");
   await page.getByText("1 VM running").waitFor();
   await look(page, "afterwards");
 }
@@ -116,8 +116,8 @@ await visit("n1", (here) =>
     const page = await here.open("http://pool.ppn/");
     await look(page, "first");
     await page.getByRole("link", { name: "set up HTTPS" }).click();
-    await button(page, "Switch HTTPS on").click();
-    const root = await (await download(page.getByRole("link", { name: "get the root certificate" }))).path();
+    await button(page, "Turn on HTTPS").click();
+    const root = await (await download(page.getByRole("link", { name: "download the root certificate" }))).path();
     await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", root);
     await until("HTTPS answers", () => works(run("curl", "-sfm", "5", "--cacert", root, "https://pool.ppn/")));
   }),
@@ -130,8 +130,8 @@ if (!process.exitCode)
     let hers = "";
     await addAuthenticator(page);
     await here.step("a passkey", async () => {
-      await button(page, "Make the passkey").click();
-      await button(page, "Make the passkey").waitFor({ state: "detached" });
+      await button(page, "Create a passkey").click();
+      await button(page, "Create a passkey").waitFor({ state: "detached" });
     });
     await here.step("the owner cannot lock himself out", async () => {
       await devices(page);
@@ -139,8 +139,8 @@ if (!process.exitCode)
       assert.ok(await button(page.getByRole("dialog"), "Remove").isDisabled());
       await look(page, "last-device");
       await confirm(page, "Cancel");
-      await button(page, "Change the right of phone").click();
-      await page.getByRole("radio", { name: "Look" }).check();
+      await button(page, "Change access for phone").click();
+      await page.getByRole("radio", { name: /^View/ }).check();
       assert.ok(await button(page, "Save").isDisabled());
       await confirm(page, "Cancel");
     });
@@ -164,7 +164,7 @@ if (!process.exitCode)
       await button(page, "Remove Anna").click();
       await confirm(page, "Remove");
       await devices(page);
-      await page.getByText("Its person is gone").waitFor();
+      await page.getByText("This device’s user has been removed").waitFor();
       assert.equal(await sheReaches(hers), false);
       await run("ping", "-c", "1", "-w", "30", hers);
       await look(page, "removed");
@@ -174,7 +174,7 @@ if (!process.exitCode)
       await go(page, "Home");
       await problem(page, "node-not-alive").getByRole("link", { name: "See n1" }).click();
       await button(page, "Revoke").click();
-      await page.getByText("If it was stolen").waitFor();
+      await page.getByText("If the machine was stolen, the thief").waitFor();
       await page.getByLabel("Type n1 to confirm").fill("n1");
       await button(page.getByRole("dialog"), "Revoke").click();
       await page.getByRole("alert").getByText("ppn recover --here").waitFor();

@@ -31,10 +31,10 @@ await visit("n2", async (here) => {
   const unlocks = await addAuthenticator(page);
   await here.step("plain HTTP leads to HTTPS, and that to the passkey", async () => {
     await page.getByRole("link", { name: "https://pool.ppn" }).click();
-    await button(page, "Make the passkey").waitFor();
+    await button(page, "Create a passkey").waitFor();
     await check(page, "owner-passkey");
-    await button(page, "Make the passkey").click();
-    await button(page, "Make the passkey").waitFor({ state: "detached" });
+    await button(page, "Create a passkey").click();
+    await button(page, "Create a passkey").waitFor({ state: "detached" });
   });
   await here.step("only an unlocked passkey admits a machine", async () => {
     await show(page, "machines");
@@ -43,7 +43,7 @@ await visit("n2", async (here) => {
     await button(page, "The words match: admit").click();
     await page
       .getByRole("dialog")
-      .getByText(/The passkey gave no answer.* NotAllowedError: ./)
+      .getByText(/The passkey request failed.* NotAllowedError: ./)
       .waitFor();
     assert.doesNotMatch(await ppn("n1", "nodes"), /n3/);
     await check(page, "owner-refused");
@@ -55,7 +55,7 @@ await visit("n2", async (here) => {
     await show(page, "vms/books");
     await unlocks(false);
     await button(page, "Screen").click();
-    await page.getByText("The passkey gave no answer").waitFor();
+    await page.getByText("The passkey request failed").waitFor();
     await button(page, "Close the console").click();
     await unlocks(true);
     await button(page, "Screen").click();
@@ -87,7 +87,7 @@ await visit("n2", async (here) => {
     await button(page, "Remove Änna").click();
     await confirm(page, "Remove");
     await show(page, "settings/devices");
-    await page.getByText("Its person is gone").waitFor();
+    await page.getByText("This device’s user has been removed").waitFor();
     await check(page, "owner-devices");
   });
 });

@@ -56,14 +56,14 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await confirm(owner, "Add the person");
   await openPerson(owner, NAME);
   await becomeHerDevice(owner, NAME);
-  await owner.getByText(`Reaches what ${NAME} uses`).waitFor();
+  await owner.getByText(`Has the same access as ${NAME}`).waitFor();
   await look(owner, "people");
 
   const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
   await phone.getByText(NAME).waitFor();
   assert.equal(await phone.getByRole("navigation").count(), 0);
   await look(phone, "person-vms");
-  await phone.getByRole("link", { name: "Screen and power of web" }).click();
+  await phone.getByRole("link", { name: "Console and power for web" }).click();
   await button(phone, "Serial console").click();
   await phone.getByText("Connected", { exact: true }).waitFor();
   await look(phone, "person-vm");

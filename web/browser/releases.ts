@@ -26,7 +26,7 @@ export async function releases(here: Visit): Promise<void> {
     const notes = page.getByRole("region", { name: "What is new" });
     assert.equal(await notes.textContent(), feed.release.notes);
     assert.equal(await notes.locator("*").count(), 0);
-    await page.getByText("4 packages change, among them the Linux kernel").click();
+    await page.getByText("4 packages change, including the Linux kernel").click();
     await page.getByRole("row", { name: "<b>bold</b> not installed 1" }).waitFor();
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the release is wider than a phone");
     await look(page, "release-phone");
@@ -34,7 +34,7 @@ export async function releases(here: Visit): Promise<void> {
 
     standIn.right = "operate";
     await page.reload();
-    await page.getByText("until the owner approves it").waitFor();
+    await page.getByText("until the owner approves the release").waitFor();
     assert.equal(await button(page, "Approve and upgrade").count(), 0);
     await page.close();
   } finally {

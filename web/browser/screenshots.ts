@@ -29,7 +29,7 @@ const SHOTS: Record<SceneName, string[]> = {
     "machines/attic",
     "machines/cellar",
     "vms/accounts",
-    "!Take over",
+    "!Fail over",
     "!Compare the words",
     "look:",
     "look:machines",

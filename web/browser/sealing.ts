@@ -37,7 +37,7 @@ async function lists(here: Visit, page: Page): Promise<void> {
       (await policy()).devices.map(({ name }) => name),
       ["phone"],
     );
-    await change(page, "Distrust", "phone");
+    await change(page, "Stop trusting", "phone");
     assert.deepEqual((await policy()).devices, []);
   });
   await here.step("a release is withdrawn, and its machine removed", async () => {
@@ -48,8 +48,8 @@ async function lists(here: Visit, page: Page): Promise<void> {
     await row(page, "n2").getByText("Nobody has sealed it yet").waitFor();
   });
   await here.step("a new paper", async () => {
-    await button(page, "New paper").click();
-    await button(page, "Allow it for 10 minutes").click();
+    await button(page, "New recovery phrase").click();
+    await button(page, "Allow for 10 minutes").click();
     await page.getByRole("dialog", { name: "Go to n1" }).getByText("press p, then r").waitFor();
     assert.ok((JSON.parse(await ppn("n1", "encryption", "--json")) as { new_paper_seconds: number }).new_paper_seconds > 0);
     await page.keyboard.press("Escape");
@@ -71,7 +71,7 @@ async function vms(here: Visit, page: Page): Promise<void> {
     await page.getByRole("checkbox", { name: "Sealed" }).check();
     await page.getByRole("textbox", { name: "Name" }).fill("vault");
     await page.getByRole("checkbox", { name: "Allow emulation" }).check();
-    await page.getByRole("radio", { name: "Own size" }).check();
+    await page.getByRole("radio", { name: "Custom" }).check();
     await page.getByLabel("Memory (GiB)").fill("0.1875");
     await page.getByLabel("CPUs", { exact: true }).fill("1");
     await page.getByLabel("Disk (GiB)").fill("0.125");
@@ -86,7 +86,7 @@ async function vms(here: Visit, page: Page): Promise<void> {
     .step("a page without authority says why the console is closed", async () => {
       const other = await debian.open(await debian.link());
       await other.getByRole("link", { name: "vault", exact: true }).first().click();
-      await other.getByText("This page comes from n3, which is not sealed").waitFor();
+      await other.getByText("The web UI is served by n3, which is not sealed").waitFor();
       assert.equal(await button(other, "Serial console").count(), 0);
       await look(other, "sealed-closed");
     })
@@ -98,7 +98,7 @@ async function trustedDevice(here: Visit): Promise<void> {
   const page = await here.open("https://pool.ppn/#/settings/devices");
   await addAuthenticator(page);
   await here.step("a trusted device stays until it has trusted another", async () => {
-    await button(page, "Make the passkey").click();
+    await button(page, "Create a passkey").click();
     await button(page, "Remove pc").click();
     await page.getByRole("dialog").getByText("This is your only device").waitFor();
     await page.keyboard.press("Escape");
@@ -106,7 +106,7 @@ async function trustedDevice(here: Visit): Promise<void> {
     await page.getByRole("dialog").getByLabel("Name").fill("tablet");
     await page.getByRole("radio", { name: "Owner" }).check();
     await confirm(page, "Add the device");
-    await page.getByText("is to open sealed VMs").waitFor();
+    await page.getByText("needs access to sealed VMs").waitFor();
     await confirm(page, "Done");
     await page.goto("https://pool.ppn/#/settings/encryption");
     await change(page, "Trust", "tablet");
@@ -136,7 +136,7 @@ await visit("n1", async (here) => {
     await problem(page, "unsealed").getByText("n2 is no longer sealed", { exact: true }).waitFor();
     await problem(page, "unsealed").getByRole("link", { name: "See sealed machines" }).first().click();
     await row(page, "n3").getByText("It runs Debian").waitFor();
-    await page.getByText("This device may open sealed VMs").waitFor();
+    await page.getByText("This device can open sealed VMs").waitFor();
     await look(page, "sealed-settings");
     await change(page, "Accept", "the firmware of n2");
     await row(page, "n2").getByText("Sealed", { exact: true }).waitFor();

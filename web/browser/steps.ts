@@ -40,7 +40,7 @@ export async function type(page: Page, command: string): Promise<void> {
 }
 
 /** A pool without VMs proposes shared folders. */
-export const emptySystem = (page: Page) => page.getByRole("radio", { name: "An empty system" }).check();
+export const emptySystem = (page: Page) => page.getByRole("radio", { name: "A plain VM" }).check();
 
 export async function openPerson(page: Page, name: string): Promise<void> {
   await go(page, "People");
@@ -59,13 +59,13 @@ export async function newVm(page: Page, name: string, node: string): Promise<voi
     .setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
   await confirm(page, "Upload");
   await page.getByRole("radio", { name: "tiny" }).check();
-  await page.getByRole("radio", { name: "Own size" }).check();
+  await page.getByRole("radio", { name: "Custom" }).check();
   await page.getByRole("spinbutton", { name: "CPUs" }).fill("1");
   await page.getByRole("spinbutton", { name: "Memory (GiB)" }).fill("0.1875");
   await page.getByRole("spinbutton", { name: "Disk (GiB)" }).fill("0.125");
   await page.getByLabel("Name", { exact: true }).fill(name);
   await page.getByLabel("Allow emulation").check();
-  await page.getByText(`It goes to ${node}.`).waitFor();
+  await page.getByText(`This VM will run on ${node}.`).waitFor();
   await assertAccessible(page);
   await button(page, "Create VM").click();
   await page.getByRole("heading", { level: 1, name: new RegExp(`^${name}`) }).waitFor();
@@ -73,9 +73,9 @@ export async function newVm(page: Page, name: string, node: string): Promise<voi
 
 /** On the screen of a running VM. */
 export async function copyEverySave(page: Page): Promise<void> {
-  await button(page, "Copy every save").click();
-  await confirm(page, "Switch on");
-  await page.getByRole("dialog").getByText("In step", { exact: true }).waitFor();
+  await button(page, "Turn on synchronous replication").click();
+  await confirm(page, "Turn on");
+  await page.getByRole("dialog").getByText("In sync", { exact: true }).waitFor();
   await page
     .getByRole("dialog")
     .getByText(/Each save takes at least [\d.]+ ms/)
@@ -89,5 +89,5 @@ export async function openThaw(page: Page, name: string): Promise<void> {
   await go(page, "VMs");
   await page.getByRole("link", { name, exact: true }).first().click();
   await button(page, "Thaw").click();
-  await page.getByRole("dialog").getByText(`${name} may run there already`).waitFor();
+  await page.getByRole("dialog").getByText(`${name} may already be running there`).waitFor();
 }

@@ -125,17 +125,17 @@ async function password(page: Page): Promise<void> {
 
 async function everySave(page: Page): Promise<void> {
   await copyEverySave(page);
-  await button(page, "Stop copying every save").click();
-  await confirm(page, "Switch off");
-  await button(page, "Copy every save").waitFor();
+  await button(page, "Turn off synchronous replication").click();
+  await confirm(page, "Turn off");
+  await button(page, "Turn on synchronous replication").waitFor();
 }
 
 async function advice(page: Page): Promise<void> {
   await go(page, "Backups");
-  await button(page, "Add a place").click();
+  await button(page, "Add a destination").click();
   await page.getByRole("radio", { name: /^Mounted disk/ }).check();
   await page.getByLabel("Folder", { exact: true }).fill("n9:/media/usb");
-  await button(page, "Add the place").click();
+  await button(page, "Add destination").click();
   const error = page.getByRole("dialog").getByRole("alert").filter({ hasText: NONSENSE });
   await error.getByRole("link", { name: "Machines" }).click();
   await heading(page, "Machines");
@@ -228,14 +228,14 @@ async function foreignOrigin(here: Visit, page: Page): Promise<void> {
     { url: `${link.origin}/web/session`, body },
   );
   await foreign.goto(link.href);
-  await foreign.getByText("as n1 sees it").waitFor();
+  await foreign.getByText("as seen from n1").waitFor();
   await foreign.close();
   site.close();
 }
 
 async function lookOnly(here: Visit, owner: Page): Promise<void> {
   const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone, colorScheme: "dark" });
-  await phone.getByText("phone, may only look").waitFor();
+  await phone.getByText("phone, view only").waitFor();
   await phone.getByRole("link", { name: "web" }).first().click();
   await heading(phone, /^web/);
   await assertAccessible(phone);
@@ -250,8 +250,8 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
   for (const [method, url] of refused) assert.equal((await ask(phone, method, url))[0], 403, url);
   await until("the VM still runs", async () => (await vm())?.state === "running");
 
-  await button(owner, "Change the right of phone").click();
-  await owner.getByRole("radio", { name: "Reach VMs" }).check();
+  await button(owner, "Change access for phone").click();
+  await owner.getByRole("radio", { name: "VMs only" }).check();
   await confirm(owner, "Save");
   await phone.getByText("No contact with n1.").waitFor();
   await phone.close();
@@ -276,8 +276,8 @@ async function takeover(page: Page): Promise<void> {
   await problem(page, "takeover").waitFor();
   await page.locator(".verdict.bad").waitFor();
   await assertAccessible(page);
-  await button(problem(page, "takeover"), "Take over").click();
-  await confirm(page, "Take over 1 VM");
+  await button(problem(page, "takeover"), "Fail over").click();
+  await confirm(page, "Fail over 1 VM");
   await until("n1 has the VM", async () => (await vm())?.node === "n1");
   const disk = `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/n1/state/vms/${(await vm())?.id ?? ""}/disk.qcow2`;
   await run("qemu-img", "convert", "-U", "-O", "raw", disk, join(folder, "disk.raw"));
@@ -285,6 +285,7 @@ async function takeover(page: Page): Promise<void> {
   await openVm(page);
   await button(page, "Start").click();
   await until("the VM runs again", async () => (await vm())?.state === "running");
+  await ppn("n1", "kill", "web"); // No later step needs the guest, and its boot is expensive.
 }
 
 async function invites(page: Page): Promise<void> {
@@ -294,7 +295,7 @@ async function invites(page: Page): Promise<void> {
   await page.getByRole("dialog").getByText("Used 0 of 1").waitFor();
   await assertAccessible(page);
   await button(page, /^Close the invite /).click();
-  await page.getByText("No invite is open.").waitFor();
+  await page.getByText("There are no open invites.").waitFor();
   assert.match(await ppn("n1", "invites"), /closed/);
   await confirm(page, "Close");
 }
@@ -315,7 +316,7 @@ async function rights(page: Page): Promise<void> {
   const rent = async (node: string) => {
     await go(page, "Machines");
     await page.getByRole("heading", { level: 3 }).getByRole("link", { name: node }).click();
-    await button(page, "Rights").click();
+    await button(page, "Permissions").click();
     await page.getByLabel("Is rented").check();
   };
   await rent("n1");
@@ -323,7 +324,7 @@ async function rights(page: Page): Promise<void> {
   assert.ok(await button(page, "Save").isDisabled());
   await button(page, "Cancel").click();
   await rent("n2");
-  await page.getByRole("dialog").getByText("leaves the VPN").waitFor();
+  await page.getByRole("dialog").getByText("will leave the VPN").waitFor();
   await assertAccessible(page);
   await confirm(page, "Save");
   const now = await ppn("n1", "rights", "n2");
@@ -354,7 +355,7 @@ async function help(page: Page): Promise<void> {
   await page.locator(":target", { hasText: "joins-waiting" }).waitFor();
   await page.getByRole("link", { name: "Back to the pool" }).click();
   await page.setViewportSize(SIZES.phone);
-  await page.getByRole("link", { name: "The whole manual" }).click();
+  await page.getByRole("link", { name: "Full manual" }).click();
   await page.locator('a[href="manual/os.html"]').click();
   await page.waitForFunction(() => document.querySelector("img")?.naturalWidth);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the help is wider than a phone");
@@ -374,7 +375,7 @@ await visit("n1", async (here) => {
     assert.ok(!page.url().includes("code"), "the code stays in the address bar");
     await assertAccessible(page);
     const second = await here.open(link);
-    await heading(second, "This link does not work any more");
+    await heading(second, "This link is no longer valid");
     assert.equal((await ask(second, "GET", "/v1/vms"))[0], 401);
     await second.close();
   });
@@ -395,6 +396,7 @@ await visit("n1", async (here) => {
   await here.step("an invite is closed", () => invites(page));
   await here.step("an admin key is removed", () => adminKeys(page));
   await here.step("the rights of a machine", () => rights(page));
+  await page.close(); // The remaining steps use the stand-in.
   await here.step("Thaw asks, and shows a refusal", () => thaw(here));
   here.nonsense = false; // What a guest has said, and what was typed, must be shown as it is.
   await here.step("apps: the tiles, the cards, and a person's login", () => apps(here));

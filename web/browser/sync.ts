@@ -26,11 +26,11 @@ async function witnessed(): Promise<void> {
 }
 
 async function refusal(page: Page): Promise<void> {
-  await button(page, "Stop copying every save").click();
-  await confirm(page, "Switch off");
+  await button(page, "Turn off synchronous replication").click();
+  await confirm(page, "Turn off");
   await qdisc("add", "tbf", "rate", "2mbit", "burst", "32k", "latency", "50ms");
-  await button(page, "Copy every save").click();
-  await button(page, "Switch on").click();
+  await button(page, "Turn on synchronous replication").click();
+  await button(page, "Turn on").click();
   await page
     .getByRole("dialog")
     .getByRole("alert")
@@ -75,19 +75,19 @@ async function takeover(page: Page): Promise<void> {
   await look(page, "what-if");
   await openBooks(page);
   await run(labTool, "off", "n2");
-  await page.getByText("Not known", { exact: true }).waitFor();
+  await page.getByText("Unknown", { exact: true }).waitFor();
   assert.doesNotMatch(await ppn("n1", "ls"), /in-step/);
-  await button(page, "Take over").click();
-  await page.getByRole("dialog").getByText("all that was saved", { exact: true }).waitFor();
+  await button(page, "Fail over").click();
+  await page.getByRole("dialog").getByText("all saved data", { exact: true }).waitFor();
   await lookAtBoth(page, "takeover");
-  await confirm(page, "Take over 1 VM");
-  await page.getByText("books came back.").waitFor();
+  await confirm(page, "Fail over 1 VM");
+  await page.getByText("Recovered books.").waitFor();
   await go(page, "Activity");
   await page
     .getByText(/nothing .*lost/i)
     .first()
     .waitFor();
-  await until("Home says it too", async () => (await ppn("n1", "status", "--json")).includes("nothing that it had saved was lost"));
+  await until("Home says it too", async () => (await ppn("n1", "status", "--json")).includes("no saved data was lost"));
 }
 
 await visit("n2", async (here) => {

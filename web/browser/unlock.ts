@@ -58,8 +58,8 @@ async function lockedDisk(page: Page): Promise<void> {
 }
 
 async function takeover(page: Page): Promise<void> {
-  await button(problem(page, "takeover"), "Take over").click();
-  await confirm(page, "Take over 1 VM");
+  await button(problem(page, "takeover"), "Fail over").click();
+  await confirm(page, "Fail over 1 VM");
   // Its only helper is gone, and the paper is never typed into a browser. So this step stays a command.
   await farIs("waiting", "n1");
   await problem(page, "vm-locked").getByText("ppn unlock --paper").waitFor();

@@ -15,8 +15,8 @@ async function look(page: Page, name: string): Promise<void> {
 async function fillShare(dialog: Locator): Promise<void> {
   await dialog.getByRole("radio", { name: /^NAS/ }).check();
   await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${nas}\\backup`);
-  await dialog.getByLabel("User", { exact: true }).fill("anna");
-  await dialog.getByLabel("Password of that user").fill("secret");
+  await dialog.getByLabel("Username", { exact: true }).fill("anna");
+  await dialog.getByLabel("Share password").fill("secret");
 }
 
 void visit("n1", async (current) => {
@@ -25,15 +25,15 @@ void visit("n1", async (current) => {
 
   await current.step("a disk shows when it is plugged in, and is erased only on request", async () => {
     await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Backups" }).click();
-    await button(page, "Add a place").click();
+    await button(page, "Add a destination").click();
     await dialog.getByText("Plug a USB disk into one of your machines").waitFor();
-    assert.ok(await button(dialog, "Add the place").isDisabled());
+    assert.ok(await button(dialog, "Add destination").isDisabled());
     await run(plug, "n2", "Elements");
-    await dialog.getByText("It has “<b>Fotos</b>” (ext4").waitFor();
+    await dialog.getByText("Contains “<b>Fotos</b>” (ext4").waitFor();
     await dialog.getByLabel("Erase this disk").check();
     await dialog.getByText("This erases “<b>Fotos</b>”").waitFor();
     await look(page, "usb-erase");
-    await confirm(page, "Erase and add the place");
+    await confirm(page, "Erase and add destination");
     await dialog.getByText("Plug the disk into that machine").waitFor();
     await button(page, "Done").click();
     await page.getByText(/^Backed up/).waitFor();
@@ -45,31 +45,31 @@ void visit("n1", async (current) => {
   });
 
   await current.step("a share is the second place", async () => {
-    await button(page, "Add a place").click();
-    await dialog.getByText("is a place for backups already").waitFor();
+    await button(page, "Add a destination").click();
+    await dialog.getByText("is already a backup destination").waitFor();
     await fillShare(dialog);
-    await dialog.getByLabel("Make it the second place").check();
+    await dialog.getByLabel("Use as the schedule’s second destination").check();
     await look(page, "usb-share");
-    await confirm(page, "Add the place");
+    await confirm(page, "Add destination");
     await button(page, "Done").click();
-    await page.getByText(/^Second place: (?!not yet)/).waitFor();
+    await page.getByText(/^Second destination: (?!not yet)/).waitFor();
     await look(page, "usb-both");
   });
 
   await current.step("a share for guests needs no login, and its URL is decoded", async () => {
-    await button(page, "Add a place").click();
+    await button(page, "Add a destination").click();
     await dialog.getByRole("radio", { name: /^NAS/ }).check();
     await dialog.getByLabel("Share", { exact: true }).fill(`smb://${nas}/public/Our%20Copies`);
-    await confirm(page, "Add the place");
+    await confirm(page, "Add destination");
     await button(page, "Done").click();
     await button(page, `Forget smb://${nas}/public/Our Copies`).waitFor();
   });
 
   await current.step("a place that has backups changes no schedule, and the page says so", async () => {
-    await button(page, "Add a place").click();
+    await button(page, "Add a destination").click();
     await fillShare(dialog);
-    await confirm(page, "Add the place");
-    await page.getByText("the schedule stays as it is").waitFor();
+    await confirm(page, "Add destination");
+    await page.getByText("the schedule was not changed").waitFor();
     await page.setViewportSize({ width: 1280, height: 500 });
     await page.evaluate(() => scrollTo(0, document.documentElement.scrollHeight));
     const [last, warning] = [await page.locator("main .card").last().boundingBox(), await page.locator(".toasts").boundingBox()];

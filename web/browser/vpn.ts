@@ -6,8 +6,8 @@ await visit("n1", (here) =>
     const page = await here.open(await here.link());
     await page.getByRole("link", { name: "Settings" }).click();
     await page.getByRole("link", { name: "Devices", exact: true }).click();
-    await button(page, "Switch the VPN on").click();
-    await page.getByText("To use the VPN, add it again under a new name").waitFor();
+    await button(page, "Turn on the VPN").click();
+    await page.getByText("To use the VPN instead, add the device again under a new name").waitFor();
     await button(page, "Change the public address").click();
     await page.getByLabel("Public name or address").fill("office.test");
     await confirm(page, "Save");
@@ -15,7 +15,7 @@ await visit("n1", (here) =>
     await confirm(page, "Add the device");
     await button(page, "Done").click();
     await page.getByText("Through the VPN").waitFor();
-    await page.getByText("No device has come through").waitFor();
+    await page.getByText("No device has connected through").waitFor();
     await assertAccessible(page);
   }),
 );
