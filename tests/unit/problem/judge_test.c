@@ -378,7 +378,7 @@ Test(judge, copies_and_backups)
     cr_expect(RAISED("copy-old") && alert(ALERT_REPLICA, true) == ALERT_BAD);
     cr_expect_str_eq(condition.text,
                      "the replica of web is out of date: bee has no room. It was last updated "
-                     "3 hours ago. Next: see ppn show web");
+                     "3 hours ago. Next: check the details (ppn show web)");
     WITH(protection->replica_state = PPN_REPLICA_DAMAGED, vm.current = false);
     cr_expect(RAISED("copy-damaged") && alert(ALERT_REPLICA, true) == ALERT_UNKNOWN);
     WITH(vm.current = true, info.config.protection.copy = PPN_REPLICA_OFF);
