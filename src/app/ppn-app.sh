@@ -10,21 +10,26 @@ program=/usr/local/sbin/ppn-app
 state=/var/lib/ppn-app
 recipe=$state/recipe
 busy=75 no_script=76 # exit codes, which question.h knows
+newline='
+'
 
 die() {
     echo "$*" >&2
     exit 1
 }
 has_systemd() { [ -d /run/systemd/system ]; }
+
+# These helpers start as few processes as they can, because each one costs about 10 ms in an emulated VM.
 scratch() { echo "$state/tmp/$(cat /proc/sys/kernel/random/boot_id)"; }
+read_line() { line= && { [ ! -f "$1" ] || IFS= read -r line <"$1" || :; }; } # FILE; sets $line
+make_folder() { [ -d "$1" ] || mkdir -p "$1"; }
 text_of() { [ ! -f "$1" ] || cat "$1"; }
-differs() { [ "$(text_of "$1" && echo .)" != "$(text_of "$2" && echo .)" ]; }
-files_in() { [ ! -d "$1" ] || (cd "$1" && find . -type f | cut -c 2- | sort); } # each begins with a slash
-names_in() { files_in "$1" | cut -c 2-; }
+differs() { { [ -s "$1" ] || [ -s "$2" ]; } && ! cmp -s "$1" "$2"; } # a missing file counts as empty
+names_in() { for file in "$1"/*; do [ ! -f "$file" ] || lines "${file##*/}"; done; }
 
 # After a power cut, the file is the old one or the new one.
 write() { # PATH MODE, with the text on standard input
-    mkdir -p "${1%/*}/"
+    make_folder "${1%/*}/"
     (umask 077 && cat >"$1.ppn-new")
     chmod "$2" "$1.ppn-new"
     sync "$1.ppn-new"
@@ -34,13 +39,14 @@ write() { # PATH MODE, with the text on standard input
 # Busybox has no flock. The link names the process that holds the lock, and /run is empty after a boot.
 try_lock() { # NAME
     lock=/run/ppn-app.$1
-    if holder=$(readlink "$lock") && ! grep -qs ppn-app "/proc/$holder/cmdline" && mkdir "$lock.$holder" 2>/dev/null; then
+    if [ -L "$lock" ] && holder=$(readlink "$lock") && ! is_runner "$holder" && mkdir "$lock.$holder" 2>/dev/null; then
         [ "$(readlink "$lock")" != "$holder" ] || rm "$lock"
         rmdir "$lock.$holder"
     fi
     ln -s $$ "$lock" 2>/dev/null
 }
-is_locked() { holder=$(readlink "/run/ppn-app.$1") && grep -qs ppn-app "/proc/$holder/cmdline"; } # NAME
+is_locked() { [ -L "/run/ppn-app.$1" ] && holder=$(readlink "/run/ppn-app.$1") && is_runner "$holder"; } # NAME
+is_runner() { [ -d "/proc/$1" ] && grep -qs ppn-app "/proc/$1/cmdline"; } # PID
 
 # 100 bits, without the characters that people confuse.
 new_secret() { head -c 1024 /dev/urandom | LC_ALL=C tr -dc a-km-np-z2-9 | cut -c 1-20; }
@@ -50,14 +56,19 @@ run_script_of() ( # FOLDER NAME [COMMAND-BEFORE-IT...]
     script=$1/scripts/$2
     shift 2
     [ -s "$script" ] || exit 0
-    if [ "$(head -c 2 "$script")" = '#!' ]; then set -- "$@" "$script"; else set -- "$@" /bin/sh -e "$script"; fi
-    PPN_DOMAIN=$(text_of "$recipe/domain") PPN_WEB=$(text_of "$recipe/web")
+    read_line "$script"
+    case $line in '#!'*) set -- "$@" "$script" ;; *) set -- "$@" /bin/sh -e "$script" ;; esac
+    read_line "$recipe/domain" && PPN_DOMAIN=$line
+    read_line "$recipe/web" && PPN_WEB=$line
     if [ -e "$state/sync" ]; then PPN_SYNC=yes; else PPN_SYNC=no; fi
     export PPN_DOMAIN PPN_WEB PPN_SYNC PPN_LOGINS="$state/logins"
     for PPN_SETTING in "$state"/settings/*; do
         case $PPN_SETTING in *'*' | *.ppn-new) continue ;; esac
-        PPN_VALUE=$(cat "$PPN_SETTING" && echo .) # the dot keeps the line breaks at its end
-        [ -e "${PPN_SETTING%/settings/*}/verbatim/${PPN_SETTING##*/}" ] || PPN_VALUE=$(cat "$PPN_SETTING").
+        if [ -e "${PPN_SETTING%/settings/*}/verbatim/${PPN_SETTING##*/}" ]; then
+            PPN_VALUE=$(cat "$PPN_SETTING" && echo .) # the dot keeps the line breaks at its end
+        else
+            PPN_VALUE=$(cat "$PPN_SETTING").
+        fi
         export "${PPN_SETTING##*/}=${PPN_VALUE%.}"
     done
     cd /
@@ -159,8 +170,11 @@ list_files() ( # FOLDER
 )
 manifest_of() { if [ -f "$1/manifest" ]; then cat "$1/manifest"; else list_files "$1"; fi; } # FOLDER
 last_manifest() {
-    if [ -d "$state/files" ] && [ ! -e "$state/files/.use-manifest" ]; then list_files "$state"; else text_of "$state/manifest"; fi |
-        sed '/^u/d'
+    if [ -d "$state/files" ] && [ ! -e "$state/files/.use-manifest" ]; then
+        list_files "$state"
+    elif [ -f "$state/manifest" ]; then
+        sed '/^u/d' "$state/manifest"
+    fi
 }
 
 # Compares a recipe's manifest with the last one, and not with the disk. So what the app or a person has made of a file stays,
@@ -203,26 +217,33 @@ compare_manifests() {
 }
 
 facts() { # FOLDER
-    echo '=old' && last_manifest
-    echo '=new' && manifest_of "$1"
-    echo '=present'
-    { last_manifest && manifest_of "$1"; } | cut -d ' ' -f 4- | sort -u | each stat -c '%A %n' 2>/dev/null || :
+    manifests=$(echo '=old' && last_manifest && echo '=new' && manifest_of "$1")
+    lines "$manifests" '=present'
+    lines "$manifests" | cut -sd ' ' -f 4- | sort -u | each stat -c '%A %n' 2>/dev/null || :
 }
 
 # Only the files that would be replaced or removed are read. A first pass finds them. Sets $changes.
 find_changes() { # FOLDER
-    changes=$(facts "$1" | compare_manifests)
-    unread=$(changed 'edited|foreign|remove')
-    [ -z "$unread" ] || changes=$({ facts "$1" && echo '=sums' && lines "$unread" | each sha256sum; } | compare_manifests)
+    known=$(facts "$1")
+    changes=$(lines "$known" | compare_manifests)
+    has_changes edited foreign remove || return 0
+    changes=$({ lines "$known" '=sums' && changed 'edited|foreign|remove' | each sha256sum; } | compare_manifests)
 }
 lines() { printf '%s\n' "$@"; }
 with() { awk "/^($1) /"' { print substr($0, index($0, "/")) }'; } # VERBS
 changed() { [ -z "$changes" ] || printf '%s\n' "$changes" | with "$1"; } # VERBS; $changes is from find_changes
+# Most runs need few of the verbs. This test starts no process, so it guards the pipelines of the others.
+has_changes() { # VERB...
+    for verb; do
+        case $newline$changes in *"$newline$verb "*) return 0 ;; esac
+    done
+    return 1
+}
 # Outside a Compose project, a foreign file is mostly a package's default, which is not worth a warning.
 overwritten() { changed edited && changed foreign | sed -n '\|^/srv/compose/|p'; }
 
 copy_data() { # FOLDER
-    changed copy | sort | while IFS= read -r path; do
+    ! has_changes copy || changed copy | sort | while IFS= read -r path; do
         ! exists "$path" || continue
         mkdir -p "${path%/*}"
         rm -rf "$path.ppn-new"
@@ -277,13 +298,16 @@ set_modes() {
 }
 
 change_files() {
-    now=$(date +%Y%m%d-%H%M%S)-$(new_secret | cut -c 1-6) # a revert can come in the same second
-    changed 'edited|foreign' | keep_old link_or_copy
-    overwritten | sed "s|.*|& was edited in the VM. That version is now $state/replaced&.$now|"
-    changed remove | keep_old mv
-    changed unlink | each rm
-    changed rmdir | sort -r | each rmdir 2>/dev/null || :
-    set_modes
+    ! has_changes edited foreign remove ||
+        now=$(date +%Y%m%d-%H%M%S)-$(new_secret | cut -c 1-6) # a revert can come in the same second
+    if has_changes edited foreign; then
+        changed 'edited|foreign' | keep_old link_or_copy
+        overwritten | sed "s|.*|& was edited in the VM. That version is now $state/replaced&.$now|"
+    fi
+    ! has_changes remove || changed remove | keep_old mv
+    ! has_changes unlink || changed unlink | each rm
+    ! has_changes rmdir || changed rmdir | sort -r | each rmdir 2>/dev/null || :
+    ! has_changes chmod || set_modes
     sync
     # Until all are moved, the files in question have no sum. So any recipe that comes after a failure writes them.
     lines "$changes" | awk '$1 == "write" { open[$2] } NR > FNR { if (FNR in open) sub(/ [^ ]+/, " -"); print }' - "$recipe/manifest" |
@@ -314,13 +338,13 @@ write_files() {
     find_changes "$recipe"
     [ -z "$changes" ] || change_files
     write "$state/manifest" 600 <"$recipe/manifest"
-    keep_copies
+    [ -n "$changes" ] || keep_copies # otherwise change_files has made them
     rm -rf "$recipe/files" "$recipe/originals" "$recipe/obsolete"
 }
 
 # Only a value with a mark in "verbatim" keeps its last line breaks. Scripts have never seen that of a secret made here.
 store_value() { # FOLDER NAME
-    mkdir -p "$state/verbatim"
+    make_folder "$state/verbatim"
     : >"$state/verbatim/$2"
     write "$state/settings/$2" 600 <"$recipe/$1/$2"
 }
@@ -524,7 +548,8 @@ has_stale_logins() {
 
 # Blocks that are reserved for root are of no use to the app, so they do not count.
 usage() {
-    { timeout 20 df -Pk "$(text_of "$recipe/data-folder")" || df -Pk /; } 2>/dev/null |
+    read_line "$recipe/data-folder"
+    { { [ -n "$line" ] && timeout 20 df -Pk "$line"; } || df -Pk /; } 2>/dev/null |
         awk '$3 + $4 > 0 { printf "usage %.0f %.0f\n", $3 * 1024, ($3 + $4) * 1024; exit }'
 }
 
@@ -589,11 +614,13 @@ watch() {
             report failed
         fi
         # It runs beside the checks, so that a slow script does not look like a silent app.
-        if [ $pause = 30 ] || [ $((round % 10)) = 9 ]; then sh $program refresh $round & fi
+        if { [ $pause = 30 ] || [ $((round % 10)) = 9 ]; } && needs_refresh; then sh $program refresh $round & fi
         round=$((round + 1))
         rest
     done
 }
+
+needs_refresh() { [ -s "$recipe/scripts/people" ] || [ -e "$state/proxy" ] || reads_sync; }
 
 refresh() { # ROUND
     [ -d "$recipe" ] && [ ! -e "$recipe/unfinished" ] && try_lock job || return 0
@@ -619,7 +646,7 @@ plan_values() { # FOLDER
 
 plan_parts() { # FOLDER
     for name in $(text_of "$1/packages"); do grep -qsxF -e "$name" "$recipe/packages" || echo "install $name"; done
-    lines "$changes" | awk -v shown=100 '
+    [ -z "$changes" ] || lines "$changes" | awk -v shown=100 '
         { verb = $1 == "chmod" ? "set the owner and mode of" : $1 == "unlink" ? "remove" : $1 }
         verb ~ /^(copy|write|set|remove)/ && (++count[verb] <= shown || /compose\/\.env$/) { print verb, substr($0, index($0, "/")) }
         END { for (verb in count) if (count[verb] > shown) print verb, count[verb] - shown, "more files" }'
@@ -669,7 +696,7 @@ validate() { # FOLDER
 # A folder stops being data when its mount goes or gets :ro, and the person's copy of it is then months old. Compose files
 # and env files, which alone arrive before the plan, are never data.
 protect_data() { # FOLDER, with its $changes
-    [ -e "$1/compose" ] || return 0
+    [ -e "$1/compose" ] && has_changes unlisted || return 0
     at_risk=$(changed unlisted | while IFS= read -r path; do
         case $path in /srv/compose/*) exists "$1/files$path" || lines "$path" ;; esac
     done)
@@ -684,8 +711,9 @@ show_plan() { # FOLDER
     validate "$1"
     find_changes "$1"
     protect_data "$1"
-    changed keep | sed 's/$/ stays as it is in the VM, because a container can write there/' >&2
-    overwritten | sed "s|\$| has changed in the VM too. Yours replaces it, and that version goes to $state/replaced|" >&2
+    ! has_changes keep || changed keep | sed 's/$/ stays as it is in the VM, because a container can write there/' >&2
+    ! has_changes edited foreign ||
+        overwritten | sed "s|\$| has changed in the VM too. Yours replaces it, and that version goes to $state/replaced|" >&2
     plan "$1"
 }
 
@@ -695,18 +723,19 @@ show_needs() { # with $changes
     lines "$changes" | awk '
         $1 == "write" || $1 == "copy" { if (last && $2 > last + 1) { print "=need", first, last; last = 0 } if (!last) first = $2; last = $2 }
         END { if (last) print "=need", first, last }'
-    changed 'remove|unlink' | awk 'NR <= 100 || /compose\/\.env$/ { print "=gone", $0 }'
+    ! has_changes remove unlink || changed 'remove|unlink' | awk 'NR <= 100 || /compose\/\.env$/ { print "=gone", $0 }'
 }
 
 need_files() { # FOLDER
-    [ -n "$changes" ] || return 0
-    { changed write | sed 's/^/files/' && changed copy | sed 's/^/data/'; } | (cd "$1" && each ls -d) >/dev/null 2>&1 ||
+    has_changes write copy || return 0
+    lines "$changes" | sed -n 's|^write [^/]*|files|p; s|^copy [^/]*|data|p' | (cd "$1" && each ls -d) >/dev/null 2>&1 ||
         die "Files in the VM have changed since they were compared. Nothing was done."
 }
 
 # Copies the files that will be replaced or removed, unless TO has them.
 save_files() { # FROM TO OPTIONS-OF-CP
-    mkdir -p "$2"
+    make_folder "$2"
+    has_changes write remove unlink || return 0
     changed 'write|remove|unlink' | sort -u | while IFS= read -r path; do
         if [ -f "$1$path" ] || [ -L "$1$path" ]; then exists "$2$path" || lines "${path#/}"; fi
     done | (cd "$1/" && each cp "$3" --parents -t "$2")
@@ -715,12 +744,12 @@ save_files() { # FROM TO OPTIONS-OF-CP
 # The engine finds some mistakes only as it starts containers. So a Compose project takes along a recipe that undoes it: the
 # present one, with the files that will be replaced.
 keep_previous() { # FOLDER
-    [ -e "$1/compose" ] && [ "$(text_of "$recipe/name")" = compose ] && [ ! -e "$recipe/unfinished" ] || return 0
+    [ -e "$1/compose" ] && read_line "$recipe/name" && [ "$line" = compose ] && [ ! -e "$recipe/unfinished" ] || return 0
     cp -R "$recipe" "$1/previous"
     rm -rf "$1/previous/files" "$1/previous/failed"
     touch "$1/previous/unfinished"
     last_manifest >"$1/previous/manifest"
-    changed adopt | sed 's/^/u - - /' >>"$1/previous/manifest"
+    ! has_changes adopt || changed adopt | sed 's/^/u - - /' >>"$1/previous/manifest"
     save_files '' "$1/previous/files" -al 2>/dev/null || save_files '' "$1/previous/files" -a # as link_or_copy does
     save_files "$state/files" "$1/previous/originals" -al
 }
@@ -746,14 +775,14 @@ install_runner() { # FILE
             Restart=always RestartSec=5 '[Install]' WantedBy=multi-user.target | write /etc/systemd/system/ppn-app.service 644
         systemctl --quiet enable ppn-app
         systemctl --no-block $action ppn-app
-    else
+    elif ! is_locked watch; then
         setsid sh $program watch </dev/null >/dev/null 2>&1 &
     fi
 }
 
 # Once the folder is named "next", a boot goes on with it.
 store_recipe() { # FOLDER
-    rm -rf "$state/incoming"
+    [ ! -e "$state/incoming" ] || rm -rf "$state/incoming"
     [ -e "$1/domain" ] || text_of "$recipe/domain" >"$1/domain"
     touch "$1/unfinished"
     mv "$1" "$state/incoming"
@@ -775,7 +804,7 @@ set_up() {
     store_settings
     rm -f "$state/people"
     # shellcheck disable=SC2046 # one name a line
-    install_packages $(text_of "$recipe/packages")
+    [ ! -s "$recipe/packages" ] || install_packages $(text_of "$recipe/packages")
     write_files
     wants_proxy || stop_proxy
     sync # a secret must outlast whatever the script does with it
@@ -803,7 +832,7 @@ job_apply() { # FOLDER
     trap 'rm -rf "$sent"' EXIT
     take_next_recipe
     find_changes "$1"
-    if [ -d "$recipe" ] && [ -z "$(plan "$1")" ] && check >/dev/null 2>&1; then
+    if [ -d "$recipe" ] && ! has_changes write && [ -z "$(plan "$1")" ] && check >/dev/null 2>&1; then
         refresh_proxy
         refresh_people
         return
@@ -852,7 +881,7 @@ job() { # apply|resume|fetch|update [FOLDER]
 
 # The job has a session of its own and writes to a file, so it goes on when the caller's connection ends.
 run_detached() { # RUNNER JOB [FOLDER]
-    mkdir -p $state
+    make_folder $state
     chmod 700 $state
     log=$(mktemp "$state/log.XXXXXX")
     exec 3<"$log"
@@ -870,8 +899,9 @@ run_detached() { # RUNNER JOB [FOLDER]
 # The job gets a folder of its own, because the caller removes this one when its connection ends.
 apply() { # FOLDER [--move]
     need_recipe "$1"
-    mkdir -p "$(scratch)"
-    copy=$(mktemp -d -p "$(scratch)")
+    folder=$(scratch)
+    make_folder "$folder"
+    copy=$(mktemp -d -p "$folder")
     if [ "${2-}" = --move ]; then mv "$1"/* "$copy"; else cp -R "$1/." "$copy"; fi
     run_detached "$copy/ppn-app" apply "$copy"
 }
