@@ -23,12 +23,6 @@ becomes() { within 1500 health_is "$1" || fail "$vm is not $1: $(on n1 ppn show 
 password_of() { in_guest 'ppn-app logins' | awk -F '\t' -v user="$1" '$2 == user { print $3 }'; } # USER
 packages_of() { sed -n 's/^packages: \[\(.*\)\]/\1/p' "$root/recipes/$1.yaml" | tr -d ,; }         # RECIPE
 
-# A guest with a card in the LAN has its default route from there.
-router_leases() {
-    on n9 dnsmasq --port=0 --conf-file=/dev/null --interface=eth0 --user=root --pid-file= --no-ping \
-        --dhcp-range=10.99.0.100,10.99.0.150 --dhcp-leasefile="$lab_folder/leases" || fail "no DHCP server"
-}
-
 pool_with_mirror() { # SUITE RECIPE [PACKAGE...]
     # shellcheck disable=SC2046 # a list of names
     mirror_fetch "$1" $(packages_of "$2") "${@:3}"

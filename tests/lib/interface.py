@@ -101,7 +101,8 @@ def documented_names() -> Iterator[str]:
     """The names in openapi.yaml that the sources have too. That finds JSON fields however they are written."""
     schema = "".join(file.read_text() for file in SOURCE.glob("docs/reference/openapi.yaml"))
     literals = {name for file in SOURCE.glob("src/**/*.c") for name in re.findall(r'"(\w+)\\?"', file.read_text())}
-    yield from (f"api-name {name}" for name in literals.intersection(re.findall(r" (\w+):(?: \{|$)", schema, re.M)))
+    fields = re.findall(r" ([a-z0-9]\w*):(?: \{|$)", schema, re.M)  # a capitalised name is a schema, not a field
+    yield from (f"api-name {name}" for name in literals.intersection(fields))
 
 
 def file_keys() -> Iterator[str]:
