@@ -9,6 +9,7 @@ system_accounts() { awk -F : '$3 < 1000 || $3 == 65534' /etc/passwd; }
 remove_people_from() { # OVERLAY-OF-/etc
     local pair names
     [ "$(stat -fc %T "$1")" = overlayfs ] && mountpoint -q "$1" || return 1
+    [[ ! $1 -ef /etc || $$ = 1 ]] || return 1 # outside its own namespaces, this is the real /etc
 
     for pair in passwd:shadow group:gshadow; do
         names=$(awk -F : '($3 >= 1000 && $3 != 65534) || $1 == "files" {printf "|%s", $1}' "$1/${pair%:*}")

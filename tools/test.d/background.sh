@@ -11,6 +11,7 @@ begin() { # NAME NICENESS COMMAND...
 }
 
 # Waits for COMMAND, but lets a signal interrupt the wait. Bash delays its traps while a command runs in the foreground.
+# Its status is dropped, because the summary judges the results. Ctrl-Z does not reach it.
 interruptible() { # COMMAND...
     set -m
     "$@" </dev/null &

@@ -109,6 +109,8 @@ function keepOldLinks(pages, table) {
 
     const link = `<a href="/help/${to}">${escape(target.title)}</a>`;
     const heading = new RegExp(newAnchor ? `<h\\d id="${newAnchor}">` : "<h1.*?>");
+    if (!heading.test(target.body)) throw new Error(`docs/moved.tsv: the heading ${to} does not exist`);
+
     if (!oldAnchor)
       pages.push({ name: oldName, title: "Page moved", body: `<h1>Page moved</h1>\n<p>This page is now part of ${link}.</p>\n` });
     else if (source === target) target.body = target.body.replace(heading, `$&<span id="${oldAnchor}"></span>`);
