@@ -109,7 +109,7 @@ function whatIf(scene: Scene, who: string): object {
         node: holder,
         blocks: false,
         text: starts(`ppn takeover ${node}`),
-        plain_text: starts("a takeover"),
+        plain_text: starts("a manual failover"),
         fix: "",
       };
     }

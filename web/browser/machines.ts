@@ -119,7 +119,7 @@ async function protect(page: Page): Promise<void> {
   await confirm(page, "Create a replica");
   await card(page, "web").getByText("Replica on n1").waitFor();
   await openMachine(page, "n2");
-  await page.getByText(/web would start on n1 after a takeover, with data \d+ s old/).waitFor();
+  await page.getByText(/web would start on n1 after a manual failover, with data \d+ s old/).waitFor();
 }
 
 async function drain(page: Page): Promise<void> {

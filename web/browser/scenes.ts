@@ -283,6 +283,31 @@ function brokenProblems(): Problem[] {
   ];
 }
 
+function runningMove(): Scene["tasks"][number] {
+  return {
+    id: uuid(9000),
+    kind: "move",
+    subject: "files",
+    vm_id: uuid(2),
+    node: "cellar",
+    node_id: nodeId("cellar"),
+    asked_by: "office",
+    asked_by_id: nodeId("office"),
+    who: "anna",
+    via: "web",
+    created_unix_ms: NOW - MINUTE,
+    updated_unix_ms: NOW,
+    state: "running",
+    finished: false,
+    cancellable: true,
+    step: "disk",
+    text: "Copying the disk to office",
+    done_bytes: 3.1 * 1e9,
+    total_bytes: 8 * GIB,
+    notes: [],
+  };
+}
+
 function broken(): Scene {
   const pool = three();
   for (const each of pool.machines) {
@@ -297,8 +322,8 @@ function broken(): Scene {
   const worst = {
     node: "attic",
     safe: false,
-    sentence: "attic does not answer, and neither do its VMs.",
-    fix: "switch attic on, or see what comes back: ppn takeover attic",
+    sentence: "attic and its VMs are not responding.",
+    fix: "switch attic on, or see which VMs can fail over: ppn takeover attic",
   };
   const error = { code: "no_space", message: "the backup disk is full; free space on it, or keep fewer backups" };
   return {
@@ -331,30 +356,7 @@ function broken(): Scene {
       },
       ...pool.history,
     ],
-    tasks: [
-      {
-        id: uuid(9000),
-        kind: "move",
-        subject: "files",
-        vm_id: uuid(2),
-        node: "cellar",
-        node_id: nodeId("cellar"),
-        asked_by: "office",
-        asked_by_id: nodeId("office"),
-        who: "anna",
-        via: "web",
-        created_unix_ms: NOW - MINUTE,
-        updated_unix_ms: NOW,
-        state: "running",
-        finished: false,
-        cancellable: true,
-        step: "disk",
-        text: "Copying the disk to office",
-        done_bytes: 3.1 * 1e9,
-        total_bytes: 8 * GIB,
-        notes: [],
-      },
-    ],
+    tasks: [runningMove()],
   };
 }
 

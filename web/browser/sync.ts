@@ -61,7 +61,7 @@ async function faults(page: Page): Promise<void> {
   await problem(page, "sync-degraded").waitFor({ state: "detached" });
   await witnessed();
   await go(page, "Activity");
-  await page.getByText("its copy is not in step: the machine with the copy stopped answering").first().waitFor();
+  await page.getByText("its copy is not in step: the replica's machine stopped responding").first().waitFor();
   await look(page, "history");
 }
 
@@ -70,7 +70,7 @@ async function takeover(page: Page): Promise<void> {
   await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
   await page
     .locator(".fates")
-    .getByText(/in step/)
+    .getByText(/replica is in sync/)
     .waitFor();
   await look(page, "what-if");
   await openBooks(page);
