@@ -192,7 +192,7 @@ static bool choose_voters(struct node_owned_vm *vm, const struct ppn_vm_config *
     lease->write_log = vm->wants_log ? log : 0;
     if (!lease->manual || lease->write_log != 0)
         return true;
-    return no_lease(note, vm->wants_log ? "its copy is not in step"
+    return no_lease(note, vm->wants_log ? "its replica is not in sync"
                                         : "it needs two other machines with this version of PPN, "
                                           "of which neither relays for the other");
 }

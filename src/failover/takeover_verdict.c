@@ -17,8 +17,8 @@ struct words {
 static const struct words verdicts[] = {
     [LEASE_IN_STEP] = {"in-step", NULL},
     [LEASE_NO_LOG] = {"no-log", "it has no usable write log"},
-    [LEASE_NOT_NAMED] = {"no-lease", "no third machine can confirm that it stayed in step"},
-    [LEASE_UNCONFIRMED] = {"unconfirmed", "the witness has not confirmed that it stayed in step"},
+    [LEASE_NOT_NAMED] = {"no-lease", "no third machine can confirm that it stayed in sync"},
+    [LEASE_UNCONFIRMED] = {"unconfirmed", "the witness has not confirmed that it stayed in sync"},
     [LEASE_INTERRUPTED] = {"interrupted", "both other keepers have been off since, and the VM may "
                                           "have been thawed meanwhile"}};
 static const struct words log_unread = {"unconfirmed", "its write log has not been read yet"};
@@ -59,7 +59,7 @@ static json_t *note_json(const char *doubt, int64_t certain_unix_ms)
     time_t seconds = certain_unix_ms / 1000 + os_zone_offset_s(certain_unix_ms);
     struct tm local;
     if (doubt == NULL)
-        return json_string("The copy was in step, so nothing that the VM had saved was lost");
+        return json_string("The replica was in sync, so nothing that the VM had saved was lost");
     if (gmtime_r(&seconds, &local) != NULL)
         (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
     return json_sprintf(

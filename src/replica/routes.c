@@ -144,7 +144,7 @@ static void refuse_pair(const struct node_call *call, enum ppn_cause cause,
     if (stays_on)
         advice.next = PPN_STEP(NO_SYNC, info->config.name);
     api_reply_with(call->request, PPN_ERROR_REFUSED, advice,
-                   stays_on ? "%s is not in step: %s (%s%s); %s. Or: {next}"
+                   stays_on ? "%s is not in sync: %s (%s%s); %s. Or: {next}"
                             : "VM %s stays as it is: %s (%s%s); %s",
                    info->config.name, ppn_sync_cause_text(cause),
                    info->status.protection.replica_node, figures, ppn_sync_cause_fix(cause));

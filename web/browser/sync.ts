@@ -61,7 +61,7 @@ async function faults(page: Page): Promise<void> {
   await problem(page, "sync-degraded").waitFor({ state: "detached" });
   await witnessed();
   await go(page, "Activity");
-  await page.getByText("its copy is not in step: the replica's machine stopped responding").first().waitFor();
+  await page.getByText("its replica is not in sync: the replica's machine stopped responding").first().waitFor();
   await look(page, "history");
 }
 

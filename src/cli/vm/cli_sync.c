@@ -24,22 +24,22 @@ enum cli_colour cli_sync_colour(const json_t *vm)
 static const char *state_text(const json_t *vm)
 {
     static const char *const states[][2] = {
-        {"in-step", "in step: every save is on both machines"},
+        {"in-step", "in sync: every save is on both machines"},
         {"idle", "on, whenever the VM runs"},
-        {"off", "not in step yet"},
-        {"catching-up", "not in step yet"},
-        {"paused", "not in step until other work on the VM has ended"},
-        {"degraded", "not in step"},
+        {"off", "not in sync yet"},
+        {"catching-up", "not in sync yet"},
+        {"paused", "not in sync until other work on the VM has ended"},
+        {"degraded", "not in sync"},
         {"waiting", "unable to save until another machine answers"}};
     if (cli_sync_is(vm, "in-step") && cli_flag(vm, "windows") && cli_flag(vm, "encrypted"))
         return "on, but an encrypted Windows VM may still lose what a database has saved since the "
                "copy's last update";
     if (cli_sync_is(vm, "in-step") && cli_flag(vm, "sync_unflushed"))
-        return "in step with the VM's disk";
+        return "in sync with the VM's disk";
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
         if (cli_sync_is(vm, states[i][0]))
             return states[i][1];
-    return "not known to be in step";
+    return "not known to be in sync";
 }
 
 void cli_sync_show(const struct cli *cli, const json_t *vm)
@@ -76,7 +76,7 @@ int cli_sync_wait(struct cli *cli, json_t **vm)
     int64_t problem_ms = 0;
     while (cli_sync_colour(*vm) != CLI_PLAIN && problem_ms < PROBLEM_PATIENCE_MS) {
         if (!cli->json)
-            cli_progress_show(&progress, -1, "getting %s in step; Ctrl-C ends only the waiting",
+            cli_progress_show(&progress, -1, "getting %s in sync; Ctrl-C ends only the waiting",
                               cli_text(*vm, "name"));
         cli_progress_tick(&progress);
         (void)nanosleep(&pause, NULL);

@@ -11,10 +11,10 @@
 static const char *news_of(const struct ppn_protection_status *status)
 {
     if (status->sync_state == PPN_SYNC_IN_STEP)
-        return "its copy is in step";
+        return "its replica is in sync";
     if (status->sync_state == PPN_SYNC_WAITING)
         return "it cannot save until another machine answers";
-    return ppn_sync_degraded(status) ? "its copy is not in step" : NULL;
+    return ppn_sync_degraded(status) ? "its replica is not in sync" : NULL;
 }
 
 void node_history_sync(const struct node_flows *flows, const struct ppn_vm_info *vm,

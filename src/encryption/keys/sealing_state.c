@@ -61,7 +61,7 @@ static const struct node_sealing_state obstacles[] = {
     [PPN_SEALABLE_NO_TPM] = {false,
                              false,
                              "no-tpm",
-                             "it has no TPM 2.0 that works",
+                             "it has no working TPM 2.0",
                              "look in its firmware's settings for TPM, PTT or fTPM, and SHA-256",
                              {0}},
     [PPN_SEALABLE_NO_IOMMU] = {false,
