@@ -291,11 +291,11 @@ async function takeover(page: Page): Promise<void> {
 async function invites(page: Page): Promise<void> {
   await ppn("n1", "invite");
   await go(page, "Machines");
-  await button(page, "Open invites").click();
+  await button(page, "Active invites").click();
   await page.getByRole("dialog").getByText("Used 0 of 1").waitFor();
   await assertAccessible(page);
   await button(page, /^Close the invite /).click();
-  await page.getByText("There are no open invites.").waitFor();
+  await page.getByText("There are no active invites.").waitFor();
   assert.match(await ppn("n1", "invites"), /closed/);
   await confirm(page, "Close");
 }

@@ -45,7 +45,7 @@ export function verdict(pool: Pool): { tone: Tone; title: string; text: string }
   if (urgent > 0 && (whatIf === undefined || whatIf.safe || untried)) {
     return { tone: "bad", title: `${count(urgent, "problem needs", "problems need")} your attention.`, text: "" };
   }
-  if (whatIf === undefined) return { tone: "quiet", title: "PPN does not know yet whether you can safely lose a machine.", text: "" };
+  if (whatIf === undefined) return { tone: "quiet", title: "PPN does not know yet whether the pool can survive a failure.", text: "" };
   if (untried) {
     const ready = problemsOf(status).every(({ severity }) => severity === "info");
     return { tone: ready ? "busy" : "warn", title: ready ? "Your pool is ready." : "Your pool is nearly ready.", text: "" };

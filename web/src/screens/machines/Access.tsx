@@ -61,10 +61,10 @@ export function InvitesDialog({ onClose }: { onClose: () => void }) {
   const hint = ({ by, made_unix_ms: made, expires_unix_ms: until, used, uses }: Invite) =>
     `Created by ${by} on ${dateTime(made)}. Used ${used} of ${uses} times. ${until === 0 ? "Never expires" : `Valid until ${dateTime(until)}`}.`;
   return (
-    <Dialog title="Open invites" onClose={onClose}>
-      <p>Anyone who has an open invite can join the pool. Close any invite that you do not recognise, or that was on a lost USB stick.</p>
+    <Dialog title="Active invites" onClose={onClose}>
+      <p>Anyone who has an active invite can join the pool. Close any invite that you do not recognise, or that was on a lost USB stick.</p>
       {state}
-      {open?.length === 0 && <p class="muted">There are no open invites.</p>}
+      {open?.length === 0 && <p class="muted">There are no active invites.</p>}
       <ul class="rows">
         {open?.map((invite) => (
           <Row key={invite.id} title={invite.id} hint={hint(invite)}>

@@ -100,7 +100,7 @@ function MachineList() {
       {own && (
         <div class="row">
           <Opens small dialog={(close) => <InvitesDialog onClose={close} />}>
-            Open invites
+            Active invites
           </Opens>
           <Opens small dialog={(close) => <AdminKeysDialog onClose={close} />}>
             Admin keys

@@ -51,7 +51,7 @@ function Steps({ file, id, until, erases, rented }: Made & { rented: boolean }) 
       )}
       <Note tone="warn">
         Anyone who has this file can join the pool, so delete it from this PC afterwards. It is valid for one machine until{" "}
-        {dateTime(until)}. If you lose the file, close invite {id} under “Open invites”.
+        {dateTime(until)}. If you lose the file, close invite {id} under “Active invites”.
       </Note>
       <Button onClick={() => save(file)}>Download it again</Button>
     </>

@@ -20,7 +20,7 @@ import { type Person, usePeople } from "./usePeople";
 
 function usesText({ vms }: Person): string {
   const names = vms.map(({ name, operate }) => (operate ? `${name} (can start and stop it)` : name));
-  return names.length > 0 ? `Uses ${names.join(", ")}` : "Has no access yet";
+  return names.length > 0 ? `Has access to ${names.join(", ")}` : "Has no access yet";
 }
 
 /** Her right to one entry, which the entry's action with a field of rights changes at once. */
