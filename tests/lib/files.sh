@@ -4,13 +4,13 @@
 # shellcheck disable=SC2154 # the caller sets those two
 
 # Kernel arguments for the emulated reader. Without random addresses, QEMU translates each library once and not once for
-# each process. The initcalls set up tracing, BPF, keys, NVMe and RAID 6.
+# each process. The initcalls set up tracing, BPF, keys and NVMe.
 quick_reader="norandmaps nokaslr mitigations=off noxsave rodata=off init_on_alloc=0 randomize_kstack_offset=off \
 hardened_usercopy=off audit=0 lsm=capability noreplace-smp nowatchdog preempt=none clearcpuid=smap ipv6.disable=1 \
 acpi=off udev.children_max=1 initcall_blacklist=ftrace_check_for_weak_functions,trace_eval_init,tracer_init_tracefs,\
 init_kprobe_trace,slab_sysfs_init,crypto_kdf108_init,cubictcp_register,bpf_rstat_kfunc_init,bpf_key_sig_kfuncs_init,\
 kfunc_init,bpf_prog_test_run_init,bpf_tcp_ca_kfunc_init,btf_module_init,bpf_ksym_iter_register,init_ima,init_evm,\
-blake2s_mod_init,load_system_certificate_list,nvme_core_init,nvme_init,raid6_select_algo"
+blake2s_mod_init,load_system_certificate_list,nvme_core_init,nvme_init"
 
 # Debian's kernel, without the drivers that the reader would load in vain. A module whose last byte is missing counts as
 # unsigned, so the kernel does not hash it.
