@@ -130,7 +130,7 @@ static void end_measuring(void *context, struct api_request *request)
     free(measuring);
 }
 
-static void refuse_pair(const struct node_call *call, enum ppn_cause cause,
+static void refuse_pair(const struct node_call *call, const char *holder, enum ppn_cause cause,
                         const struct write_log_cost *cost)
 {
     const struct ppn_vm_info *info = &call->vm.info;
@@ -146,8 +146,8 @@ static void refuse_pair(const struct node_call *call, enum ppn_cause cause,
     api_reply_with(call->request, PPN_ERROR_REFUSED, advice,
                    stays_on ? "%s is not in sync: %s (%s%s); %s. Or: {next}"
                             : "VM %s stays as it is: %s (%s%s); %s",
-                   info->config.name, ppn_sync_cause_text(cause),
-                   info->status.protection.replica_node, figures, ppn_sync_cause_fix(cause));
+                   info->config.name, ppn_sync_cause_text(cause), holder, figures,
+                   ppn_sync_cause_fix(cause));
 }
 
 static bool tries_another_holder(const struct node_call *call, enum ppn_cause cause)
@@ -173,12 +173,15 @@ static void look_at_measuring(void *context)
     }
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
     enum ppn_cause unfit = error == PPN_ERROR_REFUSED ? failure.advice.cause : PPN_CAUSE_NONE;
+
+    /* Keep the holder's name, because the record from vm_host_find does not have it. */
+    struct ppn_protection_status protection = call->vm.info.status.protection;
     if (!vm_host_find(call->flows->host, &id, &call->vm.info))
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "the VM has moved meanwhile; try again");
     else if (node_tasks_check_free(call->flows->tasks, &id, &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
     else if (unfit != PPN_CAUSE_NONE && !tries_another_holder(call, unfit))
-        refuse_pair(call, unfit, &cost);
+        refuse_pair(call, protection.replica_node, unfit, &cost);
     else
         store(call);
     end_measuring(measuring, NULL);
