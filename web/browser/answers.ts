@@ -115,7 +115,7 @@ function whatIf(scene: Scene, who: string): object {
     }
     const next = { ...step("switch-on", `switch on ${holder}`, { node: holder }), without_shell: `switch on ${holder}` };
     const text = `${name} would have only its backup, with data 6 h old`;
-    return { id, name, fate: "backup", node: "", blocks: true, text, fix: `${next.command}, which has its copy`, next };
+    return { id, name, fate: "backup", node: "", blocks: true, text, fix: `${next.command}, which has its replica`, next };
   });
   return { node, safe: !vms.some(({ blocks }) => blocks), vms, effects: [] };
 }
