@@ -47,6 +47,7 @@ static const struct words {
     {"wifi-lan", "connect a VM to the LAN over Wi-Fi"},
     {"sync", "replicate a VM synchronously"},
     {"feed", "follow a feed of releases"},
+    {"backup-verification", "verify or delete backups, or restore a damaged backup"},
 };
 
 _Static_assert(PPN_FEATURE(sizeof(words) / sizeof(words[0])) - 1 == PPN_FEATURES_ALL,

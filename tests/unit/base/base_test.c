@@ -164,7 +164,8 @@ Test(features, keep_the_bits_and_names_that_other_nodes_read)
         "disk-import", "move-to-copy", "copy-snapshots", "people",
         "https", "os-releases", "state-keys", "sealing", "apps", "restore-in-place", "maintenance",
         "problems", "wake", "usb-devices", "time-zone", "hardware", "app-actions", "wifi-lan",
-        "sync", "feed"};
+        "sync", "feed",
+        "backup-verification"};
     for (uint64_t left = PPN_FEATURES_ALL; left != 0; left &= left - 1)
         cr_assert_str_eq(ppn_feature_name(left), names[__builtin_ctzll(left)]);
     cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_TRANSFER), "transfer");
