@@ -52,6 +52,7 @@ lab_down() { # [--check]
     remove_cgroups
     network_remove
     [ ! -L "$lab/runtime" ] || rm -rf --one-file-system "$(readlink "$lab/runtime")"
+    findmnt -rno TARGET | grep -F "$lab/" | tac | xargs -r umount --lazy # disks that a test has given to the lab
     if folder=$(readlink "$lab/mounted"); then
         umount --lazy "$lab"
         rm -rf --one-file-system "$folder"
