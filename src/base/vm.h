@@ -66,7 +66,13 @@ struct ppn_demand {
     bool sealed;    /* it is encrypted, and runs only on sealed machines */
     enum ppn_cpu_type cpu_type;
     struct ppn_app app; /* it is here because an older node would drop it */
+    struct ppn_request_id hardware_id; /* zero: the VM's own id; see ppn_vm_hardware_id */
 };
+
+/* The guest's SMBIOS UUID, from which its LAN MAC address is derived. It is the VM's id, unless the
+ * VM was restored in place of one that is gone. */
+struct ppn_request_id ppn_vm_hardware_id(const struct ppn_request_id *id,
+                                         const struct ppn_demand *demand);
 
 /* Such a guest gets CD drives and no seed, and nobody waits for its cloud-init. */
 static inline bool ppn_demand_by_hand(const struct ppn_demand *demand)

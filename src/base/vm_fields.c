@@ -129,6 +129,7 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(usb[2], "usb3", TEXT), .flags = RARE | EMPTY, .tag = 37},
     {CONFIG(protection.sync, "sync", BOOL), .flags = RARE | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
      .tag = 38},
+    {CONFIG(demand.hardware_id, "hardware_id", BYTES), .flags = RARE, .tag = 39},
 };
 
 /* The address has no row, because each encoding has its own form for it. */
