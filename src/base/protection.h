@@ -50,6 +50,14 @@ enum ppn_sync_state {
     PPN_SYNC_UNKNOWN
 };
 
+/* Whether a disk that a failover left behind has writes that the VM lacks (failover/divergence.h).
+ * The numbers are sent, and an unknown one reads as the last. */
+enum ppn_divergence {
+    PPN_DIVERGENCE_NONE,
+    PPN_DIVERGENCE_POSSIBLE, /* no lease made its flushes wait for the replica */
+    PPN_DIVERGENCE_CONFIRMED /* the disk stays in the trash until a person decides */
+};
+
 enum { PPN_SYNC_OVERDUE_S = 600 };
 
 /* Times are in ms since 1970, and 0 for never. A note says what is wrong, or is "". */
@@ -78,6 +86,7 @@ struct ppn_protection_status {
     bool sync_witnessed; /* a lease in force names the write log */
     bool sync_overdue;   /* it has run for PPN_SYNC_OVERDUE_S without being in step */
     bool taken_in_step;  /* the takeover that brought it here lost nothing */
+    enum ppn_divergence divergence; /* unlike the other fields, this one is stored */
 };
 
 /* What a PPN_CAUSE_SYNC_* means, and what the owner can do about it. Both are "" for no cause. */

@@ -34,6 +34,7 @@ static const char *const replica_rules[] = {"off", "own", "any"};
 static const char *const replica_states[] = {"none", "first", "current", "behind", "damaged"};
 static const char *const sync_states[] = {"off",    "idle",     "catching-up", "in-step",
                                           "paused", "degraded", "waiting",     "unknown"};
+static const char *const divergences[] = {"none", "possible", "confirmed"};
 static const char *const schedules[] = {"off", "nightly"};
 static const char *const healths[] = {"none", "starting", "ok", "failed"};
 static const char *const update_results[] = {"none", "done", "reverted", "failed"};
@@ -218,6 +219,8 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.sync_witnessed, "sync_witnessed", BOOL), .flags = SHOWN, .tag = 59},
     {STATUS(protection.sync_overdue, "sync_overdue", BOOL), .flags = SHOWN, .tag = 60},
     {STATUS(protection.taken_in_step, "taken_in_step", BOOL), .flags = SHOWN, .tag = 61},
+    {STATUS(protection.divergence, "divergence", WORD), .flags = RARE | SHOWN, .tag = 75,
+     .max = PPN_DIVERGENCE_CONFIRMED, .words = divergences},
     {STATUS(report.ignores_sync, "ignores_sync", BOOL), .tag = 62},
 };
 
