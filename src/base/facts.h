@@ -161,5 +161,6 @@ struct ppn_load {
     bool orphans;       /* it has a copy of a VM whose machine is revoked */
     bool clear_swap;    /* it has swap that is not encrypted, so it runs no encrypted VM */
     uint32_t lan_network; /* the first IPv4 address of its LAN; 0: unknown */
+    uint32_t damaged_image; /* the first four bytes of the hash of a damaged image; 0: none */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

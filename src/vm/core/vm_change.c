@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/vm_fields.h"
+#include "vm/core/vm_disk_use.h"
 #include "vm/core/vm_internal.h"
 
 /* Changes the config of an existing VM. A running guest keeps its old sizes for a while. */
@@ -71,11 +72,7 @@ bool vm_disk_measured(struct vm *vm, uint64_t bytes)
 bool vm_disk_due(const struct vm *vm)
 {
     const struct vm_record *record = &vm->record;
-    if (vm->disk_checked || vm->hold[0] || record->removing)
-        return false;
-    /* disk.qcow2 must not change while an overlay lies on it, or a move or encryption uses it. */
-    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed ||
-        record->encrypting)
+    if (vm->disk_checked || record->removing || !vm_disk_allows(VM_USE_GROWTH, vm_core_uses(vm)))
         return false;
     /* An encrypted guest is paused while its disk grows; ppn-node may have died meanwhile. */
     bool left_paused = record->config.demand.encrypted && record->status.state == PPN_VM_PAUSED &&

@@ -86,13 +86,16 @@ static enum ppn_error check_vm(const struct vm_instance *instance, struct vm_ima
     if (!record || record->removing || record->status.state == PPN_VM_TRASHED)
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
                              "it is damaged or removed; see {next}");
-    if (record->status.state == PPN_VM_PREPARED)
+
+    struct vm_disk_answer answer = vm_disk_ask(instance, VM_USE_ENCRYPTION);
+    if (answer.other == VM_USE_CREATION)
         return ppn_fail(failure, PPN_ERROR_BUSY, "it is still being made; try again");
-    if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed)
+    if (answer.other == VM_USE_ENCRYPTION)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "its last encryption is not finished; try again");
+    if (answer.verdict != VM_DISK_GO)
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "its last move is not cleared away yet; try again");
-    if (record->encrypting)
-        return ppn_fail(failure, PPN_ERROR_BUSY, "its last encryption is not finished; try again");
+
     if (record->status.state == PPN_VM_PAUSED)
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_VM, record->config.name),
                              "its guest is paused, and cannot shut down; see {next}");

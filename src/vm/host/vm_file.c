@@ -7,6 +7,7 @@
 #include "base/step.h"
 #include "os/os_file.h"
 #include "vm/core/vm.h"
+#include "vm/core/vm_disk_use.h"
 #include "vm/json/vm_json.h"
 
 #define RECORD(member, key, type) PPN_FIELD(struct vm_record, member, key, type)
@@ -53,15 +54,13 @@ static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows
 
 uint32_t vm_file_version(const struct vm_record *record)
 {
-    const struct vm_transit *transit = &record->transit;
     if (ppn_config_sealed(&record->config) || ppn_app_is_set(&record->config.demand.app))
         return VM_FILE_SEALED_VERSION;
     if (record->config.demand.encrypted || record->encrypting)
         return VM_FILE_ENCRYPTED_VERSION;
     if (ppn_demand_by_hand(&record->config.demand) || record->config.demand.tpm)
         return VM_FILE_DEVICES_VERSION;
-    if (ppn_vm_epoch(&record->ownership) > 1 || vm_standalone(record) || transit->overlays > 0 ||
-        transit->merging || transit->sealed)
+    if (ppn_vm_epoch(&record->ownership) > 1 || vm_standalone(record) || vm_is_moving(record))
         return VM_FILE_MOVED_VERSION;
     if (record->config.demand.firmware == PPN_FIRMWARE_UEFI)
         return VM_FILE_UEFI_VERSION;

@@ -276,8 +276,8 @@ static void look(void *context)
     for (uint32_t i = 0; i < growth->host->instance_count; i++) {
         const struct vm_instance *instance = growth->host->instances[i];
         const struct ppn_request_id *id = &instance->vm.record.id;
-        if (!vm_disk_due(&instance->vm) || instance->find_tries > 0 ||
-            !vm_instance_written(instance) || vm_instance_tracked(instance) || find_job(growth, id))
+        if (!vm_disk_due(&instance->vm) || !vm_disk_may(instance, VM_USE_GROWTH) ||
+            !vm_instance_written(instance) || find_job(growth, id))
             continue;
         struct job *job = malloc(sizeof(*job));
         if (!job)

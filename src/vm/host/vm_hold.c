@@ -50,7 +50,10 @@ static void update_core(const struct vm_hold *hold)
 {
     struct vm_event event = {
         .kind = VM_EVENT_HOLD, .text = hold->why, .keep_off = !hold->may_start};
-    step(vm_instance_find(hold->host, &hold->id), &event);
+    struct vm_instance *instance = vm_instance_find(hold->host, &hold->id);
+    if (instance)
+        instance->rounds_paused = hold->pauses_increments;
+    step(instance, &event);
 }
 
 static void on_instance(struct vm_instance *instance)
@@ -122,14 +125,9 @@ enum vm_hold_guest vm_hold_guest(const struct vm_hold *hold)
     const struct vm_instance *instance = vm_hold_instance(hold);
     if (!instance)
         return VM_HOLD_GONE;
-    const struct vm *vm = &instance->vm;
-    if (instance->find_tries > 0 || vm_instance_tracked(instance))
+    if (!vm_disk_may(instance, VM_USE_TASK))
         return VM_HOLD_CHANGING;
-    if (vm->process == VM_PROCESS_NONE)
-        return VM_HOLD_OFF;
-    bool ends =
-        !vm->record.want_running || vm->host_off || vm->killed || vm->guest_off || instance->exited;
-    return !ends && vm_qmp_negotiated(instance->qmp) ? VM_HOLD_RUNS : VM_HOLD_CHANGING;
+    return instance->vm.process == VM_PROCESS_NONE ? VM_HOLD_OFF : VM_HOLD_RUNS;
 }
 
 void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
@@ -146,6 +144,10 @@ void vm_hold_pause_increments(struct vm_hold *hold, bool paused)
     if (hold->pauses_increments != paused && hold->host->write_log_look)
         os_defer(hold->host->loop, hold->host->write_log_look);
     hold->pauses_increments = paused;
+
+    struct vm_instance *instance = vm_instance_find(hold->host, &hold->id);
+    if (instance)
+        instance->rounds_paused = paused;
 }
 
 bool vm_host_increments_paused(const struct vm_host *host, const struct ppn_request_id *id)

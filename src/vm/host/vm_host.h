@@ -36,6 +36,9 @@ struct vm_host;
 struct vm_host_hooks {
     /* The base image by its hash; false when it is not here. */
     bool (*image)(void *context, const struct ppn_hash *hash, struct vm_image *image);
+    /* image_store_require for that image; NULL: images are not verified. */
+    enum ppn_error (*require_image)(void *context, const struct ppn_hash *hash,
+                                    struct ppn_instant since, struct ppn_failure *failure);
     /* Whether a VM that waits may start now; if not, why, for people. */
     bool (*room)(void *context, const struct vm_record *record, struct ppn_failure *why);
     /* Asked last before each launch: whether this copy is the VM. NULL: always. */

@@ -312,7 +312,8 @@ static bool may_carry(const struct vm_instance *instance, enum vm_update_kind ki
         return false;
     if (kind < VM_UPDATE_REMOVE_FILES)
         return true;
-    if (instance->job || (kind == VM_UPDATE_LAUNCH && (instance->wants_tap || instance->tracking)))
+    if (instance->job || (kind == VM_UPDATE_LAUNCH &&
+                          (instance->wants_tap || !vm_disk_may(instance, VM_USE_LAUNCH))))
         return false;
     if (kind == VM_UPDATE_PERSIST)
         return !os_timer_armed(&instance->write_again);

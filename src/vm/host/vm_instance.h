@@ -10,6 +10,7 @@
 #include "os/os_worker.h"
 #include "vm/core/vm.h"
 #include "vm/guest/vm_fat.h"
+#include "vm/host/vm_disk_claim.h"
 #include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_cds.h"
 #include "vm/host/vm_clock.h"
@@ -56,6 +57,8 @@ struct vm_instance {
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     enum { VM_FILES_OLD, VM_FILES_REPLACING, VM_FILES_NEW } files; /* vm_conversion.h */
+    bool rounds_paused;       /* by its hold */
+    vm_disk_uses disk_claims; /* vm_disk_claim.h */
     uint32_t find_tries;
     struct vm_event removal; /* one that came during the search for its process; TIME: none */
     struct os_timer timer;   /* the core's deadline */
@@ -173,6 +176,7 @@ struct vm_host {
     /* All NULL before vm_write_logs_open. */
     struct vm_write_logs *write_logs;
     struct os_closure *write_log_look;
+    bool (*write_log_changes)(const struct vm_instance *instance); /* VM_USE_LOG_CHANGE */
     void (*close_write_logs)(struct vm_host *host);
     struct vm_replicas *replicas; /* of other machines' VMs (vm/replica); NULL: not open */
     bool (*replicas_need)(const struct vm_replicas *replicas, const struct ppn_hash *image);
@@ -183,10 +187,6 @@ struct vm_host {
 };
 
 struct vm_instance *vm_instance_find(const struct vm_host *host, const struct ppn_request_id *id);
-/* Whether what an earlier round left in its QEMU can and must be cleared away now. */
-bool vm_instance_untidy(const struct vm_instance *instance);
-/* Whether other work on its disk must wait. A round gives way as soon as there is such work. */
-bool vm_instance_tracked(const struct vm_instance *instance);
 /* The hook `may_run`. */
 bool vm_instance_may_run(const struct vm_instance *instance, struct ppn_failure *why);
 const struct vm_damaged *vm_damaged_find(const struct vm_host *host,

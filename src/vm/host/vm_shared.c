@@ -14,18 +14,6 @@ struct vm_instance *vm_instance_find(const struct vm_host *host, const struct pp
     return NULL;
 }
 
-bool vm_instance_untidy(const struct vm_instance *instance)
-{
-    const struct vm_transit *transit = &instance->vm.record.transit;
-    return instance->host->increments && !instance->tidied && vm_qmp_negotiated(instance->qmp) &&
-           transit->overlays == 0 && !transit->merging && !transit->sealed;
-}
-
-bool vm_instance_tracked(const struct vm_instance *instance)
-{
-    return instance->tracking || vm_instance_untidy(instance);
-}
-
 void vm_host_job_done(struct vm_host *host)
 {
     PPN_ASSERT(host->jobs > 0);

@@ -11,6 +11,7 @@
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_clock.h"
+#include "vm/core/vm_disk_use.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
@@ -67,7 +68,7 @@ static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
 /* During a move the guest writes to an overlay, and disk.qcow2 must not change. */
 static enum ppn_error check_not_moving(const struct vm_record *record, struct ppn_failure *failure)
 {
-    if (record->transit.overlays == 0 && !record->transit.merging && !record->transit.sealed)
+    if (vm_disk_allows(VM_USE_SNAPSHOT, vm_record_uses(record)))
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_BUSY,
                     "%s is being moved, or its disk is put together after a move; try again later",

@@ -63,30 +63,31 @@ static bool is_released(const struct disk *disk)
     return disk->ordered && disk->order.log == 0 && disk->order.leased == 0;
 }
 
-static bool is_moving(const struct vm_instance *instance)
+static bool may(const struct vm_instance *instance, enum vm_disk_use use)
 {
-    const struct vm_transit *transit = &instance->vm.record.transit;
-    return instance->catching_up || transit->overlays > 0 || transit->merging || transit->sealed;
+    return vm_disk_allows(use, vm_disk_present_beside_log(instance));
 }
 
-/* Whether the filter must be attached or detached, and can be now. It stays as it is during work on
- * snapshots, whose recovery depends on it. */
+/* Whether the filter must be attached or detached, and can be now. */
 static bool is_due(const struct disk *disk, const struct vm_instance *instance)
 {
     const struct vm *vm = &instance->vm;
     if (disk->script.active || !is_released(disk) || instance->process == NULL ||
-        !vm_qmp_negotiated(instance->qmp) || vm_instance_tracked(instance) ||
-        (vm->kept_off && !disk->yields) || !ppn_due(disk->again_at, os_now(disk->script.loop)))
+        !vm_qmp_negotiated(instance->qmp) || !ppn_due(disk->again_at, os_now(disk->script.loop)))
         return false;
     if (disk->filter == ABSENT)
-        return disk->wanted && !disk->yields && !is_moving(instance) && !vm_disk_due(vm) &&
+        return disk->wanted && !disk->yields && may(instance, VM_USE_LOG_ATTACH) &&
                vm->record.status.state == PPN_VM_RUNNING;
+    if (!may(instance, disk->yields ? VM_USE_LOG_YIELD : VM_USE_LOG_DETACH))
+        return false;
     /* A sender that still had its log would tell the holder that nothing is written. */
     return (disk->filter == STALE || !disk->wanted || disk->yields) && disk->sender.answered &&
            disk->sender.status.serial == disk->order.serial && disk->sender.status.live == 0;
 }
 
-bool vm_write_log_goes_first(const struct vm_instance *instance)
+/* Whether the filter is about to be attached or detached. That waits for the rounds that have begun,
+ * and ends none. */
+static bool changes(const struct vm_instance *instance)
 {
     const struct vm_host *host = instance->host;
     const struct disk *disk = find(host, &instance->vm.record.id);
@@ -225,9 +226,10 @@ static void reconcile(struct disk *disk, struct vm_instance *instance)
         forget_filter(disk);
     disk->guest = guest;
     /* Work that has called vm_write_log_yield does not report its end, so the VM's state tells. */
-    disk->yields = is_moving(instance) ||
-                   (disk->yields && (instance->departing || vm_disk_due(&instance->vm) ||
-                                     (instance->vm.kept_off && disk->filter == ABSENT)));
+    vm_disk_uses askers =
+        VM_USE(MOVE) | VM_USE(GROWTH) | (disk->filter == ABSENT ? VM_USE(TASK) : 0);
+    disk->yields = !may(instance, VM_USE_LOG) ||
+                   (disk->yields && (vm_disk_present_beside_log(instance) & askers));
     if (disk->filter != ABSENT && disk->sender.fd < 0)
         reach_sender(disk, instance);
     if (is_due(disk, instance))
@@ -380,6 +382,7 @@ enum ppn_error vm_write_logs_open(struct vm_host *host, struct ppn_failure *fail
     os_timer_init(&logs->tick, host->loop, on_tick, logs);
     host->write_logs = logs;
     host->write_log_look = &logs->look;
+    host->write_log_changes = changes;
     host->close_write_logs = close_logs;
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (vm_sender_sockets_exist(host->instances[i]->directory) &&

@@ -18,7 +18,6 @@
 #include "vm/write_log/core/write_log.h"
 
 struct vm_host;
-struct vm_instance;
 struct vm_script;
 
 /* Other work waits this long for a log to end, and then fails with these words. */
@@ -47,9 +46,6 @@ void vm_write_log_want(struct vm_host *host, const struct ppn_request_id *vm, bo
 void vm_write_log_order(struct vm_host *host, const struct ppn_request_id *vm,
                         const struct write_log_order *order, int tunnel);
 
-/* Whether no round may begin, because the filter is about to be attached or detached. That waits for
- * the rounds that have begun, and ends none. */
-bool vm_write_log_goes_first(const struct vm_instance *instance);
 /* A step of a move or a resize. It waits until the filter is gone, which stays away until their end. */
 void vm_write_log_yield(struct vm_script *script);
 

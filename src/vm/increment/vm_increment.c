@@ -12,8 +12,6 @@
 #include "base/name.h"
 #include "base/step.h"
 #include "os/os_clock.h"
-#include "vm/host/vm_hold.h"
-#include "vm/host/vm_write_log.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
 
@@ -22,7 +20,6 @@ enum {
     /* Only costly sessions are limited, so short rounds never wait for other VMs' long ones. */
     WHOLE_DISKS_MAX = 2,
     OWN_QEMUS_MAX = 3,
-    HEAD_START_S = 10,
     TRIES_MAX = 3 /* for one request, if QEMU ends or refuses */
 };
 
@@ -87,34 +84,12 @@ static struct vm_instance *living(const struct vm_host *host, const struct ppn_r
     return instance;
 }
 
-/* Whether a task blocks rounds. One that allows starts only reads the disk, perhaps for hours. It
- * gets a head start, because qemu-img cannot open a disk whose bitmaps are being written. */
-static bool is_held(const struct vm_instance *instance)
-{
-    struct ppn_instant from = ppn_after(instance->shared_at, ppn_seconds(HEAD_START_S));
-    return instance->vm.kept_off ||
-           vm_host_increments_paused(instance->host, &instance->vm.record.id) ||
-           (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
-}
-
 /* Whether other work on the VM has priority over a round. `consumer` may be NULL. */
 static bool others_go_first(const struct vm_instance *instance,
                             const struct vm_increment_round *consumer)
 {
     bool while_stopping = consumer && !consumer->gone && consumer->request.while_stopping;
-    const struct vm *vm = &instance->vm;
-    const struct vm_transit *transit = &vm->record.transit;
-    if (is_held(instance) || transit->overlays > 0 || transit->merging ||
-        ((instance->departing || transit->sealed) && !instance->catching_up) ||
-        (instance->host->growth_look && vm_disk_due(vm)) || vm_write_log_goes_first(instance))
-        return true;
-    /* While `encrypting` is set, the record says "encrypted" but the disk may still be plain. */
-    if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||
-        vm->record.encrypting)
-        return true;
-    return vm->process != VM_PROCESS_NONE &&
-           ((!vm->record.want_running && !while_stopping) || vm->host_off || vm->killed ||
-            vm->guest_off || instance->exited || !vm_qmp_negotiated(instance->qmp));
+    return !vm_disk_may(instance, while_stopping ? VM_USE_LAST_ROUND : VM_USE_ROUND);
 }
 
 static struct stamp stamp_of(const struct vm_instance *instance)
@@ -524,7 +499,8 @@ static void look(void *context)
     watch_jobs(increments);
     for (uint32_t i = 0; i < increments->host->instance_count; i++) {
         struct vm_instance *instance = increments->host->instances[i];
-        if (vm_instance_untidy(instance) && !job_of(increments, &instance->vm.record.id))
+        if ((vm_disk_present(instance) & VM_USE(CLEANUP)) &&
+            !job_of(increments, &instance->vm.record.id))
             begin(increments, instance, NULL);
     }
     struct vm_increment_round *impatient = timed_out_consumer(increments),

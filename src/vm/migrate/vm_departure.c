@@ -112,11 +112,9 @@ static void begin(struct vm_departure *departure, vm_script_step *const *steps, 
 static void await_merge(struct vm_script *script)
 {
     const struct ppn_failure *failure = vm_merge_failure(vm_instance_of(script));
-    if (vm_instance_tracked(vm_instance_of(script)))
-        vm_script_wait(script, "the VM's QEMU does not answer");
-    else if (!vm_transit_of(script).merging)
+    if (vm_move_waits(script) || !vm_transit_of(script).merging)
         return;
-    else if (failure)
+    if (failure)
         vm_script_fail(script, failure->code, "the overlays of a move are not merged yet: %s",
                        failure->text);
     else if (vm_record_of(script)->status.state == PPN_VM_TRASHED)

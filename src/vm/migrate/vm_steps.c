@@ -26,6 +26,18 @@ bool vm_has_process(const struct vm_script *script)
     return vm_instance_of(script)->vm.process == VM_PROCESS_ALIVE;
 }
 
+bool vm_move_waits(struct vm_script *script)
+{
+    struct vm_disk_answer answer = vm_disk_ask(vm_instance_of(script), VM_USE_MOVE);
+    if (answer.verdict == VM_DISK_GO)
+        return false;
+
+    /* A check or a repair takes as long as the disk needs, so that wait has no time limit. */
+    bool unlimited = answer.other == VM_USE_CHECK || answer.other == VM_USE_REPAIR;
+    vm_script_wait(script, unlimited ? NULL : "the VM's QEMU does not answer");
+    return true;
+}
+
 void vm_step_settle(struct vm_script *script)
 {
     const struct vm_instance *instance = vm_instance_of(script);
@@ -33,8 +45,7 @@ void vm_step_settle(struct vm_script *script)
     bool answers = vm->answers && !vm->killed && !instance->exited && instance->qmp;
     if (vm->record.removing || vm->record.status.state == PPN_VM_TRASHED)
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM was removed");
-    else if (instance->find_tries > 0 || (vm->process != VM_PROCESS_NONE && !answers) ||
-             vm_instance_tracked(instance))
+    else if (!vm_move_waits(script) && vm->process != VM_PROCESS_NONE && !answers)
         vm_script_wait(script, "the VM's QEMU does not answer");
 }
 

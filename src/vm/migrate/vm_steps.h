@@ -11,6 +11,8 @@ struct vm_transit vm_transit_of(const struct vm_script *script);
 /* Changes the record; vm_step_written waits for the disk. */
 void vm_transit_set(struct vm_instance *instance, struct vm_transit transit);
 bool vm_has_process(const struct vm_script *script);
+/* Makes the current step wait, and returns true, if other work is using the disk. */
+bool vm_move_waits(struct vm_script *script);
 
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
