@@ -68,6 +68,7 @@ struct vm_instance {
     struct os_child *process;
     struct vm_files_job *job; /* the worker writes the record or removes the directory */
     struct vm_qmp *qmp;
+    struct vm_guard *guard; /* vm_guard.h; NULL: it has nothing to do */
     struct vm_cds cds;
     struct vm_clock clock;
     struct vm_disk_usage disk_usage;

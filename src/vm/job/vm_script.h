@@ -96,6 +96,7 @@ struct vm_script {
     struct vm_qmp_job job;
     struct vm_img *img;
     int img_exit_tolerated;
+    struct vm_helper *helper; /* for a step that suspends the script while it runs one */
     struct vm_work *work;
     vm_script_step *stop; /* see vm_script_suspend */
 };

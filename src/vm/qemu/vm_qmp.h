@@ -73,6 +73,7 @@ struct vm_qmp_handler {
     void (*on_disk_counters)(void *context, uint64_t read_bytes, uint64_t written_bytes);
     void (*on_guest_off)(void *context);
     void (*on_guest_reset)(void *context);
+    void (*on_corrupt)(void *context); /* QEMU found bad metadata in the disk; may be NULL */
     void (*on_lost)(void *context);
 };
 
