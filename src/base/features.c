@@ -50,6 +50,7 @@ static const struct words {
     {"backup-verification", "verify or delete backups, or restore a damaged backup"},
     {"recovery", "keep the MAC address and SMBIOS UUID of a restored VM"},
     {"recovery-points", "keep or restore recovery points"},
+    {"scrub", "scrub and repair disks"},
 };
 
 _Static_assert(PPN_FEATURE(sizeof(words) / sizeof(words[0])) - 1 == PPN_FEATURES_ALL,

@@ -55,9 +55,10 @@
 #define PPN_FEATURE_BACKUP_VERIFICATION PPN_FEATURE(40) /* it verifies, repairs and deletes backups */
 #define PPN_FEATURE_RECOVERY            PPN_FEATURE(41) /* it keeps a hardware id, and lets the phrase open backups */
 #define PPN_FEATURE_RECOVERY_POINTS     PPN_FEATURE(42) /* it keeps and restores earlier states of replicas */
+#define PPN_FEATURE_SCRUB               PPN_FEATURE(43) /* it scrubs disks, and serves blocks of replicas for repairs */
 /* clang-format on */
 
-#define PPN_FEATURES_ALL (PPN_FEATURE(43) - 1)
+#define PPN_FEATURES_ALL (PPN_FEATURE(44) - 1)
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/app.h"
+#include "base/damage.h"
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/firmware.h"
@@ -193,6 +194,7 @@ struct ppn_vm_status {
     struct ppn_protection_status protection; /* not stored */
     bool locked; /* it is encrypted, and its node does not have the key; not stored */
     enum ppn_health health; /* of its app; not stored */
+    struct ppn_damage_status damage; /* from the damage record */
     struct ppn_last_update last_update;
     enum ppn_usb_state usb[PPN_USB_DEVICES_MAX]; /* of those in the config; not stored */
     char usb_note[PPN_REASON_MAX + 1];           /* why the first that has failed did; likewise */

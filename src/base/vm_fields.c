@@ -19,6 +19,7 @@ enum {
     EMPTY = PPN_FIELD_EMPTY,
     IN_SPEC = PPN_FIELD_IN_SPEC,
     RARE = ADDED | PPN_FIELD_RARE,
+    IF_SET = SHOWN | PPN_FIELD_RARE,
     ADVICE = PPN_FIELD_ADVICE | SHOWN | EMPTY
 };
 
@@ -222,6 +223,23 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.divergence, "divergence", WORD), .flags = RARE | SHOWN, .tag = 75,
      .max = PPN_DIVERGENCE_CONFIRMED, .words = divergences},
     {STATUS(report.ignores_sync, "ignores_sync", BOOL), .tag = 62},
+    {STATUS(damage.metadata, "disk_corrupt", BOOL), .flags = IF_SET, .tag = 63},
+    {STATUS(damage.pending_bytes, "damage_pending_bytes", SIZE), .flags = IF_SET, .tag = 64,
+     .max = INT64_MAX},
+    {STATUS(damage.lost_bytes, "damage_lost_bytes", SIZE), .flags = IF_SET, .tag = 65,
+     .max = INT64_MAX},
+    {STATUS(damage.undecided_bytes, "damage_undecided_bytes", SIZE), .flags = IF_SET, .tag = 66,
+     .max = INT64_MAX},
+    {STATUS(damage.snapshot, "damaged_snapshot", TEXT), .flags = IF_SET | EMPTY, .tag = 67,
+     .valid = ppn_name_valid, .rule = ppn_name_rule},
+    {STATUS(damage.repairs, "repairs", NUMBER), .flags = IF_SET, .tag = 68,
+     .max = UINT32_MAX},
+    {STATUS(damage.repaired_unix_ms, "repaired_unix_ms", NUMBER), .flags = IF_SET, .tag = 69,
+     .max = INT64_MAX},
+    {STATUS(damage.scrubbed_unix_ms, "scrubbed_unix_ms", NUMBER), .flags = IF_SET, .tag = 70,
+     .max = INT64_MAX},
+    {STATUS(damage.scrubbing, "scrubbing", BOOL), .flags = IF_SET, .tag = 71},
+    {STATUS(damage.scrub_overdue, "scrub_overdue", BOOL), .flags = IF_SET, .tag = 72},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

@@ -1,11 +1,11 @@
-file(GLOB core CONFIGURE_DEPENDS core/*.c)
+file(GLOB core CONFIGURE_DEPENDS core/*.c scrub/core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
 ppn_core(write_log SOURCES write_log/core/write_log_record.c write_log/core/write_log_scan.c
     write_log/core/write_log_sender.c LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c arrival/*.c migrate/*.c increment/*.c replica/*.c
-    stream/vm_stream_job.c write_log/vm_*.c)
+    stream/vm_stream_job.c write_log/vm_*.c scrub/vm_*.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
 list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|sums_main|flatten_main|helper_child)\\.c$")

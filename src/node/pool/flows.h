@@ -58,6 +58,7 @@ struct node_flows {
     struct node_files *files;
     struct usb_devices *usb_devices;
     struct node_replicas *replicas;
+    struct node_scrubs *scrubs;
     struct node_alerts *alerts;
     struct node_reports *reports;
     struct node_device_blocks *device_blocks;

@@ -53,6 +53,7 @@ struct ppn_vm_info vm_info(const struct vm *vm)
                                .status = record->status};
     info.status.problem = problem_of(vm);
     info.status.locked = vm->locked;
+    info.status.damage = vm->damage;
     info.status.health = vm->health.shown;
     info.status.report = vm->report.shown;
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)

@@ -17,6 +17,7 @@
 #include "vm/qemu/vm_log.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/host/vm_keys.h"
+#include "vm/scrub/vm_damage.h"
 
 static void forget_process(struct vm_instance *instance)
 {
@@ -510,6 +511,10 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
         record->config.demand.encrypted && !vm_keys_have(host, &record->config.lock, NULL);
     ppn_request_id_text(&record->id, instance->uuid);
     vm_host_directory(host, &record->id, instance->directory);
+    if (!vm_damage_open(instance)) {
+        free(instance);
+        return NULL;
+    }
     instance->snapshot_bytes = vm_snapshots_held_bytes(instance->directory);
     os_timer_init(&instance->timer, host->loop, on_deadline, instance);
     os_timer_init(&instance->retry, host->loop, on_retry, instance);
@@ -539,6 +544,7 @@ void vm_instance_drop(struct vm_instance *instance)
     if (instance->process)
         os_child_abandon(instance->process);
     tell_hold(instance);
+    vm_damage_close(instance);
     free(instance);
 }
 

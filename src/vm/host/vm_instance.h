@@ -72,6 +72,7 @@ struct vm_instance {
     struct vm_cds cds;
     struct vm_clock clock;
     struct vm_disk_usage disk_usage;
+    struct vm_damage_file *damage; /* vm/scrub/vm_damage.h */
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */
@@ -179,6 +180,7 @@ struct vm_host {
     struct os_closure *write_log_look;
     bool (*write_log_changes)(const struct vm_instance *instance); /* VM_USE_LOG_CHANGE */
     void (*close_write_logs)(struct vm_host *host);
+    struct vm_scrubs *scrubs;     /* vm/scrub/vm_scrub.h; NULL: not open */
     struct vm_replicas *replicas; /* of other machines' VMs (vm/replica); NULL: not open */
     bool (*replicas_need)(const struct vm_replicas *replicas, const struct ppn_hash *image);
     uint64_t (*replicas_room)(const struct vm_replicas *replicas); /* by which they may grow */

@@ -142,6 +142,8 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   eject: atVm("Eject the ISO from"),
   detach: atVm("USB devices for"),
   "list-usb-devices": atVm("USB devices for"),
+  scrub: atVm("Scrub"),
+  "scrub-accept": atVm("Review the damage to"),
   "list-snapshots": atVm("Snapshots of"),
   "list-recovery-points": atVm("Recovery points of"),
   "list-published": link("VMs", "vms"),

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The damage record says what is known to be wrong with a VM's disk, and how far its scrub has
+ * come. It is damage.json in the VM's folder (docs/internals/scrub.md). It describes this machine's
+ * copy of the disk, so it follows the VM into the trash, but not to another machine.
+ *
+ * Offsets refer to disk.qcow2. For an encrypted VM, they are offsets in the LUKS volume. */
+
+#include "base/damage.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "base/slice.h"
+#include "vm/scrub/core/scrub_ranges.h"
+
+struct vm_instance;
+
+enum { VM_DAMAGE_VERSION = 1, VM_DAMAGE_FILE_MAX = 64 * 1024 };
+
+struct vm_damage {
+    bool metadata; /* the qcow2 header or tables are corrupt */
+    struct scrub_ranges ranges;
+    char snapshot[PPN_NAME_MAX + 1]; /* a damaged snapshot, or "" */
+    struct ppn_request_id snapshot_id;
+
+    uint32_t repairs; /* these three are as in struct ppn_damage_status */
+    int64_t repaired_unix_ms, scrubbed_unix_ms;
+
+    int64_t started_unix_ms;             /* of an unfinished scrub, or 0 */
+    struct ppn_request_id scrub_snapshot; /* the snapshot that it is reading; zero: the disk */
+    uint32_t scrub_block;                /* where it continues */
+};
+
+/* Never NULL, and valid for as long as the instance. After a change, call vm_damage_changed. */
+struct vm_damage *vm_damage_of(const struct vm_instance *instance);
+/* Updates the VM's status at once. It is published and stored from the loop, with retries. */
+void vm_damage_changed(struct vm_instance *instance);
+/* Whether all changes are on the disk. */
+bool vm_damage_stored(const struct vm_instance *instance);
+
+/* Reads the record in a VM's folder, and blocks. Without a usable file, the record is empty. */
+void vm_damage_read(const char *directory, struct vm_damage *damage);
+/* The caller frees the text. NULL: out of memory. */
+char *vm_damage_text(const struct vm_damage *damage);
+/* INVALID, or VERSION if a newer PPN wrote it. */
+enum ppn_error vm_damage_parse(struct ppn_slice text, struct vm_damage *damage) PPN_CHECK;
+
+/* For vm_instance_add and vm_instance_drop. False: out of memory. */
+bool vm_damage_open(struct vm_instance *instance);
+void vm_damage_close(struct vm_instance *instance);
