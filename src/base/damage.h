@@ -2,7 +2,7 @@
 #pragma once
 
 /* What a VM's machine publishes about damage to the VM's disk. It is a summary of the damage record
- * (vm/scrub/vm_damage.h). Times are in ms since 1970, and 0 for never. */
+ * (vm/host/vm_damage.h). Times are in ms since 1970, and 0 for never. */
 
 #include <stdbool.h>
 #include <stdint.h>

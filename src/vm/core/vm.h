@@ -176,7 +176,7 @@ struct vm {
     enum vm_pause pause;
     bool tpm_lost;
     bool locked;
-    struct ppn_damage_status damage; /* set by vm/scrub/vm_damage.c */
+    struct ppn_damage_status damage; /* set by vm/host/vm_damage.c */
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct ppn_packed_advice note_advice;
     struct vm_boot boot;           /* of this process */

@@ -17,7 +17,7 @@
 #include "vm/qemu/vm_log.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/host/vm_keys.h"
-#include "vm/scrub/vm_damage.h"
+#include "vm/host/vm_damage.h"
 
 static void forget_process(struct vm_instance *instance)
 {

@@ -72,7 +72,7 @@ struct vm_instance {
     struct vm_cds cds;
     struct vm_clock clock;
     struct vm_disk_usage disk_usage;
-    struct vm_damage_file *damage; /* vm/scrub/vm_damage.h */
+    struct vm_damage_file *damage; /* vm/host/vm_damage.h */
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */

@@ -4,15 +4,10 @@
 /* Scrubs the disks of this machine's VMs, and repairs them from their replicas. */
 
 #include "base/time.h"
-#include "vm/scrub/vm_damage.h"
+#include "vm/host/vm_damage.h"
 
 struct vm_host;
 struct vm_scrub_waiter;
-
-/* Reports bytes of disk.qcow2 that could not be read. They count as damage until they have been
- * examined, and a repair begins automatically. With `bytes` 0 the place is unknown, and the whole
- * disk is searched. */
-void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes);
 
 enum vm_scrub_scope {
     VM_SCRUB_RANGES, /* only the ranges in the damage record */

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include "vm/scrub/vm_damage.h"
+#include "vm/host/vm_damage.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
+#include "base/number.h"
 #include "vm/host/vm_instance.h"
 #include "vm/job/vm_script.h"
 #include "vm/json/vm_json.h"
@@ -19,6 +20,7 @@ enum { RETRY_S = 10 };
 
 static const struct ppn_field rows[] = {
     {FIELD(metadata, BOOL)},
+    {FIELD(search, BOOL)},
     {FIELD(snapshot, TEXT), .valid = ppn_name_valid, .rule = ppn_name_rule},
     {FIELD(snapshot_id, BYTES)},
     {FIELD(repairs, NUMBER), .max = UINT32_MAX},
@@ -190,6 +192,22 @@ void vm_damage_changed(struct vm_instance *instance)
 
     file->unsaved = true;
     store_changes(file, NULL);
+}
+
+void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes)
+{
+    const struct ppn_vm_config *config = &instance->vm.record.config;
+    uint64_t size = ppn_vm_file_bytes(config, config->demand.disk_bytes);
+    struct vm_damage *damage = vm_damage_of(instance);
+
+    if (bytes == 0 || offset >= size) {
+        damage->search = true;
+    } else {
+        uint64_t last = offset + ppn_min(bytes, size - offset) - 1;
+        scrub_ranges_suspect(&damage->ranges, (uint32_t)(offset >> SCRUB_BLOCK_BITS),
+                             (uint32_t)(last >> SCRUB_BLOCK_BITS) + 1);
+    }
+    vm_damage_changed(instance);
 }
 
 bool vm_damage_stored(const struct vm_instance *instance)

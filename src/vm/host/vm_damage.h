@@ -20,6 +20,7 @@ enum { VM_DAMAGE_VERSION = 1, VM_DAMAGE_FILE_MAX = 64 * 1024 };
 struct vm_damage {
     bool metadata; /* the qcow2 header or tables are corrupt */
     struct scrub_ranges ranges;
+    bool search; /* a read has failed at an unknown place */
     char snapshot[PPN_NAME_MAX + 1]; /* a damaged snapshot, or "" */
     struct ppn_request_id snapshot_id;
 
@@ -37,6 +38,11 @@ struct vm_damage *vm_damage_of(const struct vm_instance *instance);
 void vm_damage_changed(struct vm_instance *instance);
 /* Whether all changes are on the disk. */
 bool vm_damage_stored(const struct vm_instance *instance);
+
+/* Reports bytes of disk.qcow2 that could not be read. They count as damage until they have been
+ * examined, and a repair begins automatically. With `bytes` 0 the place is unknown, and the whole
+ * disk is searched. */
+void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes);
 
 /* Reads the record in a VM's folder, and blocks. Without a usable file, the record is empty. */
 void vm_damage_read(const char *directory, struct vm_damage *damage);
