@@ -20,6 +20,7 @@ struct ppn_damage_status {
     uint32_t repairs; /* on this machine; starts over after PPN_REPAIRS_DAYS without one */
     int64_t repaired_unix_ms;
     int64_t scrubbed_unix_ms;
+    bool read_error; /* a read has failed, and the disk is being searched for the bad sector */
     bool scrubbing;
     bool scrub_overdue;
 };

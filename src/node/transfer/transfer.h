@@ -57,6 +57,11 @@ struct ppn_hash node_transfer_key(const char *purpose, const struct ppn_request_
 enum ppn_error node_transfer_offer(struct node_transfers *transfers, const struct ppn_hash *key,
                                    const struct ppn_node_id *to, const char *path,
                                    struct ppn_failure *failure) PPN_CHECK;
+/* Lets the owner of an offer repair a bad sector, at or after `offset`, instead of failing the pull.
+ * The offer is withdrawn before this is called, and the pull waits for a new one. */
+typedef void node_transfer_unreadable_fn(void *context, uint64_t offset);
+void node_transfer_on_unreadable(struct node_transfers *transfers, const struct ppn_hash *key,
+                                 node_transfer_unreadable_fn *unreadable, void *context);
 /* Withdraws an offer, and ends the connections that send it. An unknown key is allowed. */
 void node_transfer_withdraw(struct node_transfers *transfers, const struct ppn_hash *key);
 

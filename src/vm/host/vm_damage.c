@@ -21,6 +21,8 @@ enum { RETRY_S = 10 };
 static const struct ppn_field rows[] = {
     {FIELD(metadata, BOOL)},
     {FIELD(search, BOOL)},
+    {FIELD(failed_reads, NUMBER), .max = UINT32_MAX},
+    {FIELD(failed_read_unix_ms, NUMBER), .max = INT64_MAX},
     {FIELD(snapshot, TEXT), .valid = ppn_name_valid, .rule = ppn_name_rule},
     {FIELD(snapshot_id, BYTES)},
     {FIELD(repairs, NUMBER), .max = UINT32_MAX},
@@ -166,6 +168,7 @@ static void publish(void *context)
 static void summarise(const struct vm_damage *damage, struct ppn_damage_status *status)
 {
     status->metadata = damage->metadata;
+    status->read_error = damage->search;
     status->pending_bytes = scrub_ranges_bytes(&damage->ranges, SCRUB_SUSPECT) +
                             scrub_ranges_bytes(&damage->ranges, SCRUB_DAMAGED);
     status->lost_bytes = scrub_ranges_bytes(&damage->ranges, SCRUB_LOST);

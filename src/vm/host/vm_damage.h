@@ -21,6 +21,8 @@ struct vm_damage {
     bool metadata; /* the qcow2 header or tables are corrupt */
     struct scrub_ranges ranges;
     bool search; /* a read has failed at an unknown place */
+    uint32_t failed_reads;       /* those of the running QEMU that have been noticed */
+    int64_t failed_read_unix_ms; /* of the last one that began a search */
     char snapshot[PPN_NAME_MAX + 1]; /* a damaged snapshot, or "" */
     struct ppn_request_id snapshot_id;
 

@@ -35,6 +35,7 @@ struct vm_qmp_message {
     char reason[VM_QMP_WORD_MAX + 1]; /* EVENT: data.reason */
     char device[VM_QMP_WORD_MAX + 1]; /* EVENT: data.id */
     bool guest;                       /* EVENT: data.guest */
+    bool reads;                       /* EVENT: data.operation is "read" */
     bool running;                     /* RETURN of query-status */
     bool disk_full;                   /* RETURN of query-block: why a disk was stopped */
     bool counted;                     /* RETURN of query-blockstats: it named the guest's disk */
@@ -71,6 +72,7 @@ struct vm_qmp_handler {
     /* Once for each connection. The texts are not checked. */
     void (*on_hardware)(void *context, const struct ppn_vm_hardware *hardware);
     void (*on_disk_counters)(void *context, uint64_t read_bytes, uint64_t written_bytes);
+    void (*on_read_error)(void *context); /* the guest got an I/O error; may be NULL */
     void (*on_guest_off)(void *context);
     void (*on_guest_reset)(void *context);
     void (*on_corrupt)(void *context); /* QEMU found bad metadata in the disk; may be NULL */
