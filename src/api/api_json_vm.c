@@ -149,6 +149,9 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add_address(&m, "ipv6", status->address.ipv6);
     add_address(&m, "address", status->address.ipv6); /* its name in 0.1.0 */
     add_mac(&m, "lan_mac", status->address.lan_mac);
+    struct ppn_request_id hardware = ppn_vm_hardware_id(&vm->info.id, &vm->info.config.demand);
+    ppn_request_id_text(&hardware, id);
+    add_text(&m, "smbios_uuid", id);
     if (status->state == PPN_VM_TRASHED)
         add_u64(&m, "trash_hours", status->trash_hours);
     add_advice(&m, "problem_advice",

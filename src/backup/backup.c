@@ -11,7 +11,9 @@
 
 #include "backup/backup_link.h"
 #include "backup/backup_validate.h"
+#include "backup/escrow.h"
 #include "backup/flow.h"
+#include "backup/phrase.h"
 #include "backup/usb_client.h"
 #include "base/features.h"
 #include "base/log.h"
@@ -133,6 +135,8 @@ static void end(struct node_backup *backup, const struct ppn_failure *failure,
         made.unix_ms,        failure, cause};
     (void)ppn_text_copy(repo, sizeof(repo), location_of(task));
     node_task_end(task, failure, result);
+    if (failure == NULL)
+        node_escrow_reachable(backups->escrow, repo);
     if (backups->ended != NULL)
         backups->ended(backups->ended_context, &outcome);
 }
@@ -683,11 +687,13 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
     backups->flows = flows;
     backups->shared = shared;
     backups->restics = node_restics_open(backups->flows);
+    backups->phrase = node_phrase_open(flows);
+    backups->escrow = node_escrow_open(backups);
     backups->sources = node_backup_sources_open(backups->flows);
     backups->remote_jobs = node_remote_job_host_open(backups->flows, backups->restics);
     backups->usb = node_usb_open(flows->pool, own_places, backups);
     if (backups->restics == NULL || backups->sources == NULL || backups->remote_jobs == NULL ||
-        backups->usb == NULL) {
+        backups->usb == NULL || backups->phrase == NULL || backups->escrow == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -702,6 +708,8 @@ void node_backups_close(struct node_backups *backups)
         return;
     node_repositories_close(backups);
     node_usb_close(backups->usb);
+    node_escrow_close(backups->escrow);
+    node_phrase_close(backups->phrase);
     node_remote_job_host_close(backups->remote_jobs);
     node_restics_close(backups->restics);
     node_backup_sources_close(backups->sources);

@@ -13,6 +13,8 @@ struct node_backups {
     const struct node_flows *flows;
     struct node_shared *shared;
     struct node_restics *restics;
+    struct node_phrase *phrase;
+    struct node_escrow *escrow;
     struct node_backup_sources *sources;
     struct node_remote_job_host *remote_jobs;
     struct node_usb *usb;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/flow.h"
+#include "backup/phrase.h"
 #include "backup/restic.h"
 #include "backup/usb_client.h"
 #include "base/features.h"
@@ -202,6 +203,7 @@ struct node_repository_change {
     char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
     unsigned spelling;                 /* the next spelling of it to try */
     uint32_t known;                    /* the cursor of the next known password to try */
+    json_t *boxes;                     /* the sealed passwords left to try; NULL: not read yet */
     struct node_usb_call *mount;
     struct node_restic *job;
     node_repository_fn *done;
@@ -213,6 +215,7 @@ static void free_change(struct node_repository_change *change)
     LIST_REMOVE(change, link);
     node_usb_cancel(change->mount);
     node_restic_cancel(change->job);
+    json_decref(change->boxes);
     node_shared_forget(change->backups->shared, change);
     sodium_memzero(change, sizeof(*change));
     free(change);
@@ -284,18 +287,81 @@ static bool take_known_password(struct node_repository_change *change)
     return false;
 }
 
+static void need_password(struct node_repository_change *change)
+{
+    const char *location = change->repo.location.text, *node = change->backups->flows->pool->name;
+    struct ppn_advice advice = {.cause = PPN_CAUSE_PASSWORD_NEEDED, .next = PPN_STEP(GIVE_PASSWORD)};
+    struct ppn_failure failure;
+
+    if (change->boxes != NULL) {
+        (void)ppn_fail_with(&failure, PPN_ERROR_EXISTS, advice,
+                            "this recovery phrase does not open %s. Enter another phrase, or give "
+                            "the password from its recovery sheet with {next}",
+                            location);
+    } else {
+        advice.other = PPN_STEP(UNLOCK_PAPER, node);
+        (void)ppn_fail_with(&failure, PPN_ERROR_EXISTS, advice,
+                            "%s has a repository: give the password from its page with {next}, or "
+                            "enter the recovery phrase on %s ({other})",
+                            location, node);
+    }
+    end_change(change, &failure);
+}
+
+/* Every box is tried, because one may contain a password that has since been changed. */
+static void try_next_box(struct node_repository_change *change)
+{
+    char *password = change->repo.password;
+    bool opened = false;
+    while (!opened && json_array_size(change->boxes) > 0) {
+        size_t last = json_array_size(change->boxes) - 1;
+        json_auto_t *one = json_pack("[O]", json_array_get(change->boxes, last));
+        (void)json_array_remove(change->boxes, last);
+        opened = node_phrase_unseal(change->backups, one, (uint8_t *)password, RESTIC_SECRET_MAX);
+    }
+    password[RESTIC_SECRET_MAX] = '\0';
+
+    if (!opened)
+        need_password(change);
+    else if (!run_prepare(change, PROBE))
+        end_change(change, &no_memory);
+}
+
+static void on_boxes(void *context, const struct node_restic_result *result,
+                     const struct ppn_failure *failure)
+{
+    struct node_repository_change *change = context;
+    change->job = NULL;
+    if (failure != NULL) {
+        end_change(change, failure);
+        return;
+    }
+
+    change->boxes = json_deep_copy(json_object_get(result->answer, "boxes"));
+    try_next_box(change);
+}
+
+/* A recovery phrase that is held here opens the password in the destination's escrow (escrow.h). */
+static void try_phrase(struct node_repository_change *change)
+{
+    struct node_restic_request request = {.repo = &change->repo, .context = change, .done = on_boxes};
+    if (change->boxes != NULL || !node_phrase_held(change->backups, NULL)) {
+        try_next_box(change);
+        return;
+    }
+
+    change->job =
+        node_restic_order(change->backups->restics, &request, json_pack("{s:s}", "verb", "boxes"));
+    if (change->job == NULL)
+        end_change(change, &no_memory);
+}
+
 static void on_wrong_password(struct node_repository_change *change,
                               const struct ppn_failure *failure)
 {
-    struct ppn_failure own;
     change->create = false;
     if (change->given[0] == '\0' && !take_known_password(change)) {
-        (void)ppn_fail_with(&own, PPN_ERROR_EXISTS,
-                            (struct ppn_advice){.cause = PPN_CAUSE_PASSWORD_NEEDED,
-                                                .next = PPN_STEP(GIVE_PASSWORD)},
-                            "%s has a repository: give the password from its page with {next}",
-                            change->repo.location.text);
-        end_change(change, &own);
+        try_phrase(change);
     } else if (change->given[0] != '\0' && !next_spelling(change)) {
         end_change(change, failure);
     } else if (!run_prepare(change, PROBE)) {

@@ -297,6 +297,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                                 .order = order,
                                 .light =
                                     (strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
+                                     strcmp(verb, "boxes") == 0 || strcmp(verb, "deposit") == 0 ||
                                      strcmp(verb, "describe") == 0 || strcmp(verb, "serve") == 0) &&
                                     json_object_get(order, "in_turn") == NULL,
                                 .progress = -1,

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/features.h"
+#include "node/vms/hardware_ids.h"
+
 struct fetching {
     struct node_clone_fetch fetch;
     struct node_restic *job;
@@ -72,7 +75,10 @@ void node_restore_order(const struct vm_manifest *manifest, const struct restic_
                                  i > 0 ? " " : "", port->domain[0] != '\0' ? port->domain : text);
     }
     vm_config_of_copy(config);
-    memset(config->protection.replica_on, 0, sizeof(config->protection.replica_on));
+    /* Permission to use rented machines never returns, because a thief could have written it. */
+    config->protection.restart_elsewhere = manifest->config.protection.restart_elsewhere;
+    config->protection.sync = manifest->config.protection.sync;
+    config->protection.replica_every_s = manifest->config.protection.replica_every_s;
     memset(config->demand.labels, 0, sizeof(config->demand.labels));
     config->demand.label_count = 0;
     config->demand.disk_default = false;
@@ -80,4 +86,26 @@ void node_restore_order(const struct vm_manifest *manifest, const struct restic_
         memset(config->demand.cds, 0, sizeof(config->demand.cds));
         config->demand.lan = false;
     }
+}
+
+/* An older machine would refuse the VM, and so could not take over from this one. */
+static bool has_older_member(const struct node_pool *pool)
+{
+    struct ppn_profile profile;
+    struct node_member member;
+
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
+        if (!ppn_node_id_equal(&member.id, &pool->identity.id) &&
+            node_profile_by_id(pool, &member.id, &profile) &&
+            (profile.features & PPN_FEATURE_RECOVERY) == 0)
+            return true;
+    return false;
+}
+
+void node_restore_inherit(const struct node_flows *flows, const struct ppn_request_id *hardware_id,
+                          struct node_clone_order *order)
+{
+    if (!node_hardware_id_taken(flows, hardware_id, &(struct ppn_request_id){0}) &&
+        !node_clones_reserve(flows->clones, hardware_id) && !has_older_member(flows->pool))
+        order->manifest.config.demand.hardware_id = *hardware_id;
 }

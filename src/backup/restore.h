@@ -15,3 +15,7 @@ void node_restore_register(struct node_backups *backups, struct node_clones *clo
  * published ports and the settings that name a machine. */
 void node_restore_order(const struct vm_manifest *manifest, const struct restic_repository *repo,
                         const char *backup, struct node_clone_order *order);
+
+/* Gives the new VM the hardware id of its original, unless some VM still has it. */
+void node_restore_inherit(const struct node_flows *flows, const struct ppn_request_id *hardware_id,
+                          struct node_clone_order *order);

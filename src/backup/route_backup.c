@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "backup/escrow.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
@@ -293,8 +294,12 @@ static void run_repositories(const struct node_call *call)
     if (!is_trusted(call))
         return;
     json_t *list = json_array();
-    for (uint32_t cursor = 0; node_repository_next(call->flows->backups, &cursor, repo);)
-        (void)json_array_append_new(list, repo_json(repo));
+    for (uint32_t cursor = 0; node_repository_next(call->flows->backups, &cursor, repo);) {
+        enum node_escrow_state escrow = node_escrow_state(call->flows->backups, repo, NULL);
+        json_t *entry = repo_json(repo);
+        (void)json_object_set_new(entry, "phrase", json_string(node_escrow_state_name(escrow)));
+        (void)json_array_append_new(list, entry);
+    }
     api_reply_json(call->request,
                    json_pack("{s:s, s:o}", "node", call->flows->pool->name, "places", list));
 }

@@ -7,10 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/phrase.h"
 #include "backup/restore.h"
+#include "base/features.h"
 #include "base/vm_fields.h"
 #include "clone/clone_key.h"
 #include "node/api/action.h"
+#include "node/api/find.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
 #include "node/vms/directory.h"
@@ -25,6 +28,7 @@ enum { NAME_TRIES = 99, NAME_STEM_MAX = PPN_NAME_MAX - (int)sizeof("-restored-99
 struct arguments {
     char repo[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
     bool stopped, as_it_was;
+    bool unique;
     struct ppn_vm_change change;
 };
 
@@ -37,12 +41,14 @@ struct restore {
     struct node_restic *job;
     struct node_clone_order order;
     struct ppn_vm_spec named;
+    struct ppn_request_id hardware_id; /* of the original */
 };
 
 static const struct api_field restore_fields[] = {
     {API_TEXT(struct arguments, repo, "place")},
     {API_CHECKED(struct arguments, backup, "backup", restic_id_valid, RESTIC_ID_RULE),
      .required = true},
+    {API_BOOL(struct arguments, unique, "unique")},
     {API_BOOL(struct arguments, stopped, "stopped")},
     {API_BOOL(struct arguments, as_it_was, "as_it_was")},
     API_FIELDS_END};
@@ -101,12 +107,15 @@ static void on_name(void *context, const struct ppn_failure *failure)
     node_ownership_first(flows->pool, id, config->name, config->group, &flows->pool->identity.id,
                          &first);
     restore->order.assignment = first.assignment;
+    if (!restore->arguments.unique)
+        node_restore_inherit(flows, &restore->hardware_id, &restore->order);
     if (node_sealed_check_copy(flows, restore->request, config, &cause) != PPN_OK ||
         node_clone_fit(flows, id, &restore->order, &cause) != PPN_OK ||
         node_clone_key_check(flows, &restore->asker, config, &cause) != PPN_OK) {
         refuse(restore, &cause);
         return;
     }
+    node_phrase_pin(flows->backups, &flows->pool->identity.id);
     node_clone_describe(NODE_RESTORE, &restore->order, &task);
     node_serve_begin_task(flows, release(restore), &task);
     free(restore);
@@ -138,9 +147,13 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     struct ppn_vm_info other;
     node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
     restore->order.stopped = restore->arguments.stopped;
+    restore->hardware_id = manifest->config.demand.hardware_id;
     choose_name(flows, config->name);
     /* The LAN setting is dropped on a machine outside a LAN, so that it cannot block a restore. */
     config->demand.lan &= flows->pool->profile.link != PPN_LINK_UNKNOWN;
+    if ((restore->arguments.change.fields & ppn_vm_field_bit("copy")) != 0 &&
+        restore->arguments.change.to.protection.copy == PPN_REPLICA_OFF)
+        config->protection.restart_elsewhere = false;
     if (ppn_vm_config_change(config, &restore->arguments.change, failure) != PPN_OK)
         return failure->code;
     config->revision = 0;
@@ -154,16 +167,20 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     return PPN_OK;
 }
 
-/* A machine that opens the repository itself needs no disk sent. */
+/* A machine that opens the repository itself needs no disk sent. An older machine comes last,
+ * because it would drop the settings of failover. */
 static unsigned merit_of(void *context, const struct ppn_node_id *node)
 {
     const struct restore *restore = context;
     const struct node_pool *pool = restore->flows->pool;
     if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_may_hear(pool, node))
         return 0;
+
+    struct ppn_failure unused;
+    unsigned current = node_check_features(pool, node, PPN_FEATURE_RECOVERY, &unused) == PPN_OK ? 2 : 0;
     if (node_repository_check_runner(pool, &restore->repo, node, NULL) == PPN_OK)
-        return 2;
-    return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK;
+        return current + 2;
+    return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK ? current + 1 : 0;
 }
 
 /* A request is forwarded only once. If no machine seems to fit, it goes to the closest fit, which
@@ -179,6 +196,44 @@ static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
     return !ppn_node_id_equal(node, self);
 }
 
+static void claim_name(struct restore *restore)
+{
+    node_name_claim(node_spawn_origin_names(restore->flows->spawn_origin), &restore->named,
+                    restore->arguments.change.to.name[0] != '\0', on_name, restore);
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct restore *restore = context;
+    restore->job = NULL;
+    if (failure != NULL) {
+        refuse(restore, failure);
+        return;
+    }
+
+    for (size_t i = 0; i < result->count; i++)
+        if (strcmp(result->snapshots[i].id, restore->arguments.backup) == 0)
+            restore->hardware_id = result->snapshots[i].vm;
+    claim_name(restore);
+}
+
+/* A hardware id is usually the VM's id, which is in the tags of a backup but not in its manifest. */
+static void find_original(struct restore *restore)
+{
+    struct node_restic_request request = {
+        .repo = &restore->repo, .context = restore, .done = on_listed};
+    if (restore->arguments.unique ||
+        !ppn_all_zero(restore->hardware_id.bytes, sizeof(restore->hardware_id))) {
+        claim_name(restore);
+        return;
+    }
+
+    restore->job = node_restic_list(node_backups_restics(restore->flows->backups), &request);
+    if (restore->job == NULL)
+        refuse(restore, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
+}
+
 static void on_described(void *context, const struct node_restic_result *result,
                          const struct ppn_failure *failure)
 {
@@ -192,11 +247,11 @@ static void on_described(void *context, const struct node_restic_result *result,
     if (failure != NULL || settle(restore, result->manifest, &cause) != PPN_OK) {
         refuse(restore, failure != NULL ? failure : &cause);
     } else if (find_better_node(restore, &node)) {
+        node_phrase_pin(restore->flows->backups, &node);
         node_remote_forward(restore->flows->remote, release(restore), &node);
         free(restore);
     } else {
-        node_name_claim(node_spawn_origin_names(restore->flows->spawn_origin), &restore->named,
-                        restore->arguments.change.to.name[0] != '\0', on_name, restore);
+        find_original(restore);
     }
 }
 
@@ -219,6 +274,7 @@ static void describe(const struct node_call *call, const struct restic_repositor
     restore->arguments = *arguments;
     restore->repo = *repo;
     restore->named.id = call->task;
+    node_phrase_pin(call->flows->backups, &call->flows->pool->identity.id);
     api_request_watch(call->request, &(struct api_watch){.context = restore, .gone = on_gone});
 }
 

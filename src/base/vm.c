@@ -33,12 +33,24 @@ bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *has
     return ppn_hash_equal(&demand->image_hash, hash);
 }
 
+static bool has_hardware_id(const struct ppn_demand *demand)
+{
+    return !ppn_request_id_equal(&demand->hardware_id, &(struct ppn_request_id){0});
+}
+
+struct ppn_request_id ppn_vm_hardware_id(const struct ppn_request_id *id,
+                                         const struct ppn_demand *demand)
+{
+    return has_hardware_id(demand) ? demand->hardware_id : *id;
+}
+
 uint64_t ppn_demand_features(const struct ppn_demand *demand)
 {
     return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
            (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |
            (demand->cpu_type != PPN_CPU_DEFAULT ? PPN_FEATURE_CPU_TYPES : 0U) |
            (ppn_app_is_set(&demand->app) ? PPN_FEATURE_APPS : 0U) |
+           (has_hardware_id(demand) ? PPN_FEATURE_RECOVERY : 0U) |
            (demand->sealed ? PPN_FEATURE_SEALING : 0U) |
            (demand->tpm ? PPN_FEATURE_TPM : 0U) | (demand->encrypted ? PPN_FEATURE_ENCRYPTION : 0U);
 }

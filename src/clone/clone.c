@@ -9,6 +9,7 @@
 #include "clone/clone_key.h"
 #include "clone/clone_source.h"
 #include "node/images/vm_files.h"
+#include "node/vms/hardware_ids.h"
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_clock.h"
@@ -375,6 +376,13 @@ static void on_taken(void *context, const struct ppn_failure *failure)
     if (failure == NULL &&
         node_name_check_listed(clone->clones->names, spec_of(clone), &rival, &taken) != PPN_OK)
         failure = &taken;
+    if (failure == NULL && node_hardware_id_taken(clone->clones->flows,
+                                                  &clone->order.manifest.config.demand.hardware_id,
+                                                  node_task_id(clone->task))) {
+        (void)ppn_fail(&taken, PPN_ERROR_CONFLICT,
+                       "another VM has taken its MAC address and UUID in the meantime; try again");
+        failure = &taken;
+    }
     step_done(clone, failure);
 }
 
@@ -534,6 +542,15 @@ void node_clone_describe(enum node_clone_kind kind, const struct node_clone_orde
         first = kind == NODE_IMPORT ? RECEIVE : FETCH;
     request->kind = &kinds[kind];
     request->step = (struct node_task_step){.row = first, .state = node_clone_order_json(order)};
+}
+
+bool node_clones_reserve(const struct node_clones *clones, const struct ppn_request_id *hardware_id)
+{
+    for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next)
+        if (clone->kind == NODE_RESTORE &&
+            ppn_request_id_equal(&clone->order.manifest.config.demand.hardware_id, hardware_id))
+            return true;
+    return false;
 }
 
 bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member)

@@ -21,7 +21,7 @@
  *   the disk is nearly full          undo: the copy is deleted first, so that the guests have room
  *   a file is damaged or unsafe      undo, before any QEMU has seen it
  *   nobody releases the VM's key     undo, before a byte is copied (clone_key.h)
- *   another VM got the name          undo
+ *   another VM got the name          undo; likewise if it got the hardware id
  *   the new VM cannot start          it stays, and the task says why it does not run */
 
 #include "clone/clone_exports.h"
@@ -60,6 +60,8 @@ struct node_exports *node_clones_exports(struct node_clones *clones);
 /* Fills in the kind and the first step of a task. */
 void node_clone_describe(enum node_clone_kind kind, const struct node_clone_order *order,
                          struct node_task_request *request);
+/* Whether a restore that runs here will give this hardware id to its VM. */
+bool node_clones_reserve(const struct node_clones *clones, const struct ppn_request_id *hardware_id);
 /* Whether this member has a clone task running here, or an export that waits to be downloaded. */
 bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member);
 /* The spool of this task's files, or NULL. *soon is set if the task is about to open one. */

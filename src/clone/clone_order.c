@@ -107,6 +107,13 @@ void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
                        "The guest has no cloud-init, so %s keeps the host name, machine id and SSH "
                        "host keys of the original. Change them in the guest.",
                        name);
+    if (kind == NODE_RESTORE && order->manifest.config.demand.lan) {
+        const struct ppn_request_id *hardware = &order->manifest.config.demand.hardware_id;
+        node_task_note(task, "%s %s on the LAN.", name,
+                       ppn_all_zero(hardware->bytes, sizeof(*hardware))
+                           ? "gets a new MAC address"
+                           : "keeps the original's MAC address");
+    }
     if (kind >= NODE_IMPORT && order->manifest.config.demand.sealed)
         node_task_note(task,
                        "%s is sealed. It gets no CD, card in the LAN or UEFI variables from the "

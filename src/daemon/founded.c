@@ -118,7 +118,9 @@ enum ppn_error node_founded_range(struct node_options *options, struct ppn_failu
                     why.text, example);
 }
 
-enum ppn_error node_founded_paper(struct node_options *options, struct ppn_failure *failure)
+enum ppn_error node_founded_paper(struct node_options *options,
+                                  struct backup_certificate *certificate,
+                                  struct ppn_failure *failure)
 {
     uint8_t bits[ADMISSION_PAPER_BITS / 8];
     char words[ADMISSION_PAPER_TEXT];
@@ -131,6 +133,7 @@ enum ppn_error node_founded_paper(struct node_options *options, struct ppn_failu
     enum ppn_error error = admission_paper_key(words, &pair, failure);
     if (error == PPN_OK) {
         memcpy(options->recovery[options->recovery_count++], pair.key.bytes, NODE_PUBLIC_KEY_SIZE);
+        *certificate = backup_certificate_from_phrase(pair.secret);
         (void)fprintf(stderr, ADMISSION_PAPER_NOTE, words);
     }
     sodium_memzero(bits, sizeof(bits));

@@ -8,6 +8,7 @@
  * founded from the command line needs no such file. */
 
 #include "base/error.h"
+#include "encryption/keys/core/backup_key.h"
 #include "node/pool/options.h"
 
 /* CONFLICT when the configuration file has `found` and has founded a network before. */
@@ -29,9 +30,10 @@ enum ppn_error node_founded_range(struct node_options *options,
 
 /* Creates a recovery key if a person founds at a terminal and named none. Only that terminal shows
  * the key, as words to write down. The public key goes into the options. Does nothing if the admin
- * key is elsewhere, because the provider of a rented machine can read its terminal. Error:
- * NO_MEMORY. */
+ * key is elsewhere, because the provider of a rented machine can read its terminal.
+ * *certificate is set if a key is created. Error: NO_MEMORY. */
 enum ppn_error node_founded_paper(struct node_options *options,
+                                  struct backup_certificate *certificate,
                                   struct ppn_failure *failure) PPN_CHECK;
 
 /* CONFLICT: `admin-key` was set after the founding, and the log does not know that key. The log

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "backup/phrase.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/step.h"
@@ -202,6 +203,8 @@ static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *fai
 static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failure)
 {
     const char *network = node->pool.options.found;
+    struct backup_certificate phrase = {0};
+    struct ppn_failure unenrolled;
     bool founded = admission_founded(node->pool.log);
     if (network[0] != '\0' && founded &&
         strcmp(admission_network_name(node->pool.log), network) != 0)
@@ -218,7 +221,7 @@ static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failu
         if (error == PPN_OK)
             error = node_founded_range(&node->pool.options, failure);
         if (error == PPN_OK)
-            error = node_founded_paper(&node->pool.options, failure);
+            error = node_founded_paper(&node->pool.options, &phrase, failure);
         if (error == PPN_OK && !node->pool.options.admin_elsewhere)
             error =
                 node_identity_found(node->pool.options.state_dir, &node->pool.identity, failure);
@@ -231,6 +234,9 @@ static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failu
     }
     node_founded_remember(&node->pool.options);
     node_log_start(node->flows.log);
+    if (!ppn_all_zero(phrase.key.bytes, sizeof(phrase.key)) &&
+        node_phrase_enrol(node->flows.backups, &phrase, NULL, NULL, &unenrolled) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "backup-phrase", "text=\"%s\"", unenrolled.text);
     if (node->pool.phase == NODE_MEMBER)
         return PPN_OK;
     if (lease_over(node))

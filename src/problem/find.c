@@ -2,6 +2,8 @@
 #include "problem/find.h"
 
 #include "admission/words.h"
+#include "backup/escrow.h"
+#include "backup/repository.h"
 #include "backup/schedule.h"
 #include "devices/api/device_locks.h"
 #include "devices/people/people.h"
@@ -132,11 +134,29 @@ static void judge_what_if(const struct node_flows *flows, struct problem_list *l
     problem_judge_what_if(list, &facts);
 }
 
+static void read_phrase(const struct node_flows *flows, struct problem_pool *facts,
+                        char place[static RESTIC_LOCATION_MAX + 1])
+{
+    struct restic_repository repo;
+    for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);) {
+        enum node_escrow_state state = node_escrow_state(flows->backups, &repo, &facts->phrase.cause);
+        if (state == NODE_ESCROW_NEEDED)
+            facts->phrase.enter_on = flows->pool->name;
+
+        if (state == NODE_ESCROW_FAILED) {
+            (void)ppn_text_copy(place, RESTIC_LOCATION_MAX + 1, repo.location.text);
+            facts->phrase.place = place;
+            return;
+        }
+    }
+}
+
 void node_problems_find(const struct node_flows *flows, bool whole, struct problem_list *list)
 {
     const struct node_pool *pool = flows->pool;
     bool is_member = pool->phase == NODE_MEMBER;
     char words[ADMISSION_WORDS_TEXT];
+    char place[RESTIC_LOCATION_MAX + 1];
     struct schedule_notice notice;
     struct problem_pool facts = {.subject = problem_subject(NULL, 0, pool->network_name),
                                  .now_unix_ms = os_clock_wall().unix_ms,
@@ -154,6 +174,7 @@ void node_problems_find(const struct node_flows *flows, bool whole, struct probl
     read_joins(flows, &facts, words);
     read_upgrade(flows, &facts);
     read_feed(flows, &facts);
+    read_phrase(flows, &facts, place);
     read_settings(flows, &facts);
     facts.zone.name = node_zone_name(flows);
     node_problems_find_in_log(pool, &facts.subject, list);

@@ -1,7 +1,7 @@
 ppn_library(restic SOURCES restic_location.c restic_repository.c restic_snapshot.c restic_error.c
     LINK ppn_input ppn_advice_json)
 ppn_library(restic_job
-    SOURCES restic_child.c restic_enter.c restic_fetch.c restic_folder.c restic_key.c restic_pieces.c
+    SOURCES restic_child.c restic_enter.c restic_escrow.c restic_fetch.c restic_folder.c restic_key.c restic_pieces.c
             restic_serve.c restic_store.c
     LINK ppn_restic ppn_vm_shell ppn_vm_stream ppn_os PkgConfig::OPENSSL PkgConfig::SODIUM)
 

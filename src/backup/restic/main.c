@@ -77,6 +77,8 @@ static const struct {
     enum ppn_error (*run)(struct restic_job *job);
     bool alone;
 } verbs[] = {{"prepare", prepare, false},
+             {"deposit", restic_job_deposit, false},
+             {"boxes", restic_job_boxes, false},
              {"list", list, false},
              {"describe", restic_job_describe, false},
              {"run", run, true},

@@ -12,6 +12,8 @@
  *   verb       further fields                                answer
  *   prepare    create; probe: but stop before `restic init`  repository: its id, if there is one
  *              drawn: PPN has drawn the password
+ *   deposit    pool, digest, boxes: for the escrow
+ *   boxes      it needs no valid password                    boxes: all that the escrow has
  *   list                                                     snapshots, with id and tags
  *   describe   snapshot                                      manifest
  *   run        arguments
@@ -71,6 +73,8 @@ struct restic_job {
 
 /* As root: opens everything, and gives up root. `alone`: waits until no other job works there. */
 enum ppn_error restic_job_enter(struct restic_job *job, bool alone) PPN_CHECK;
+enum ppn_error restic_job_deposit(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_boxes(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_checksums(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/paper.h"
 #include "base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
+#include "cli/sign/cli_phrase.h"
 
 enum { POWERS_TEXT = 64 };
 
@@ -72,31 +72,6 @@ static bool ask_new(char passphrase[static ADMISSION_PASSPHRASE_MAX + 1])
     return same;
 }
 
-/* Generates a recovery key and shows it on the terminal, even if standard output is redirected. */
-static int show_paper(struct admission_key *key)
-{
-    uint8_t bits[ADMISSION_PAPER_BITS / 8];
-    char words[ADMISSION_PAPER_TEXT], prompt[1024], typed[ADMISSION_PASSPHRASE_MAX + 1];
-    struct admission_keypair pair = {0};
-    struct ppn_failure why = {0};
-    randombytes_buf(bits, sizeof(bits));
-    admission_paper_text(bits, words);
-    enum ppn_error error = admission_paper_key(words, &pair, &why);
-    (void)snprintf(prompt, sizeof(prompt),
-                   ADMISSION_PAPER_NOTE "Press Enter when it is on paper: ", words);
-    if (error == PPN_OK && !cli_ask(prompt, false, typed))
-        error = ppn_fail(&why, PPN_ERROR_UNSUPPORTED,
-                         "a recovery key is shown only on a terminal; run this command in one");
-    *key = pair.key;
-    admission_keypair_wipe(&pair);
-    explicit_bzero(bits, sizeof(bits));
-    explicit_bzero(words, sizeof(words));
-    explicit_bzero(prompt, sizeof(prompt));
-    if (error != PPN_OK)
-        (void)fprintf(stderr, "ppn key: %s\n", why.text);
-    return cli_exit_code(error);
-}
-
 /* recovery: receives the recovery key of a new network; may be NULL. That key is shown before the
  * file is made, so a person who cancels leaves no unused key file. */
 static int make_key(const char *path, bool plain, struct admission_key *recovery,
@@ -110,7 +85,7 @@ static int make_key(const char *path, bool plain, struct admission_key *recovery
                       "terminal to ask at. Try again, or add --no-passphrase\n");
         return CLI_FAILED;
     }
-    int code = recovery != NULL ? show_paper(recovery) : CLI_OK;
+    int code = recovery != NULL ? cli_phrase_found(recovery, NULL) : CLI_OK;
     if (code != CLI_OK) {
         explicit_bzero(passphrase, sizeof(passphrase));
         return code;
@@ -157,7 +132,8 @@ static int key_found(const char *path, bool plain)
         (void)fprintf(stderr, "ppn key: cannot make %s: %s\n", path, strerror(errno));
         return CLI_FAILED;
     }
-    int code = path != NULL ? make_key(path, plain, &recovery, &admin) : show_paper(&recovery);
+    int code =
+        path != NULL ? make_key(path, plain, &recovery, &admin) : cli_phrase_found(&recovery, NULL);
     if (code != CLI_OK)
         return code;
     if (path != NULL)

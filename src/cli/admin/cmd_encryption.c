@@ -93,6 +93,8 @@ static int create_pool_key(struct cli *cli, const json_t *state, bool by_default
         code = cli_phrase_send(
             cli, &phrase,
             by_default ? "/v1/encryption/key?default=1" : "/v1/encryption/key?default=0", answer);
+    if (code == CLI_OK)
+        (void)cli_phrase_enrol(cli, &phrase.certificate);
     (void)sodium_munlock(&phrase, sizeof(phrase));
     if (*answer != NULL && cli->json)
         cli_print_json(json_incref(*answer));
@@ -232,25 +234,23 @@ static bool takes_key(struct cli *cli, json_t *answer)
 
 static int unlock_with_phrase(struct cli *cli, const json_t *state, const char *who)
 {
-    struct cli_phrase phrase = {0};
     json_auto_t *answer = NULL;
     if (who != NULL && strcmp(who, cli_text(cli_encryption_self(state), "name")) != 0)
         return cli_usage(cli, "the paper unlocks only the machine on which you type it");
     int code = check_not_rented(cli, state);
-    (void)sodium_mlock(&phrase, sizeof(phrase));
     if (code == CLI_OK)
-        code = cli_phrase_ask(cli, &phrase);
-    if (code == CLI_OK)
-        code = cli_phrase_send(cli, &phrase, "/v1/encryption/paper", &answer);
-    (void)sodium_munlock(&phrase, sizeof(phrase));
+        code = cli_phrase_enter(cli, &answer);
     int64_t held_s = cli_number(answer, "paper_seconds", 0);
     bool own = cli_flag(answer, "own_paper") || takes_key(cli, answer);
     (void)json_object_set_new(answer, "own_paper", json_boolean(own));
     if (answer != NULL && cli->json)
         cli_print_json(json_incref(answer));
     else if (answer != NULL)
-        (void)printf("%s\nIt forgets the paper in %lld min.\n",
+        (void)printf("%s\nIt forgets the paper in %lld min, or that long after a restore ends.\n",
                      own ? "This machine is unlocked. VMs that wait for their key start."
+                     : cli_flag(answer, "opens_backups")
+                         ? "This recovery phrase opens the pool's backups. It is not the key of "
+                           "any encrypted VM here."
                          : "These words are not the key of this pool. They open only VMs, exports "
                            "and backups\nof the pool, or of the time, that they were made for.",
                      (long long)((held_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
@@ -314,7 +314,8 @@ static const struct cli_option unlock_options[] = {
      "and know why it is locked",
      .text = &given.words},
     {"--refuse", "reject NODE's request, leaving its disk locked", .flag = &given.refuse},
-    {"--paper", "unlock this machine with the recovery phrase", .flag = &given.phrase},
+    {"--paper", "enter a recovery phrase, to unlock this machine or to open backups",
+     .flag = &given.phrase},
     {0}};
 
 CLI_COMMAND(cli_unlock, "unlock", "NODE [--words WORDS | --refuse] | --paper",

@@ -138,7 +138,8 @@ static int offer_recovery(struct cli *cli, const struct rotation *rotation)
     (void)fprintf(
         stderr, "\nThe pool's recovery key has not changed. If that is the old paper, its holder "
                 "can still replace your admin keys, admit his own machines, and open locked disks "
-                "of PPN OS. Ending that takes the old words, and makes this machine's admin key "
+                "of PPN OS and your backups. "
+                "Ending that takes the old words, and makes this machine's admin key "
                 "the only root key.\n");
     if (!host_runs_os())
         (void)fprintf(stderr, "  sudo ppn recover --here --next %s\n", key);
@@ -172,6 +173,7 @@ int cli_encryption_rotate(struct cli *cli, bool yes)
     if (code == CLI_OK)
         code = send_papers(cli, &rotation, &answer);
     if (code == CLI_OK) {
+        (void)cli_phrase_enrol(cli, &rotation.next.certificate);
         json_t *later = cli_encryption_await(cli, json_incref(answer), has_all_keys, NULL);
         if (cli->json)
             cli_print_json(json_incref(later != NULL ? later : answer));

@@ -58,8 +58,8 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
     print_field(out, "Region", cli_text(page, "s3_region"));
     (void)fprintf(
         out,
-        "\nWithout the password nobody can read these backups, not even you.\n"
-        "With it, whoever has them can read all your VMs.\n\n"
+        "\nOnly the password, or the pool's recovery phrase, opens these backups.\n"
+        "With either, whoever has them can read all your VMs.\n\n"
         "To bring all VMs back, install PPN and restic on any machine, and run:\n\n"
         "  sudo ppn setup\n"
         "  sudo ppn restore --all --from '%s'%s\n\n"

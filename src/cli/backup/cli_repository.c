@@ -13,6 +13,7 @@
 #include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
 #include "cli/sign/cli_ask.h"
+#include "cli/sign/cli_phrase.h"
 
 enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
 
@@ -127,8 +128,8 @@ static int add_repository(struct cli *cli, const struct cli_repository *repo,
             cause == PPN_CAUSE_PASSWORD_NEEDED || cause == PPN_CAUSE_PASSWORD_WRONG;
         const char *question =
             passwords == 0 ? "Password from the printed page: " : "That was wrong. Password: ";
-        if (!needs_password || repo->password_file != NULL || passwords == PASSWORD_TRIES ||
-            !ask_secret(question, "password", body))
+        if (!needs_password || repo->phrase || repo->password_file != NULL ||
+            passwords == PASSWORD_TRIES || !ask_secret(question, "password", body))
             return cli_failed(cli, &failure);
         passwords++;
     }
@@ -271,6 +272,10 @@ int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
     if (code == CLI_OK && restic_location_parse(repo->text != NULL ? repo->text : location,
                                                 cli_text(answer, "node"), &parsed, &failure))
         code = cli_usage(cli, "%s", failure.text);
+    /* A rented machine has already refused the list above, so nobody enters the phrase there. */
+    json_auto_t *held = NULL;
+    if (code == CLI_OK && repo->phrase)
+        code = cli_phrase_enter(cli, &held);
     bool known = code == CLI_OK && is_listed(answer, parsed.text);
     if (code == CLI_OK && (!known || repo->new_keys || repo->ca != NULL))
         code = register_repository(cli, repo, &parsed, known);

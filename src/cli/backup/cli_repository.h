@@ -12,6 +12,7 @@ struct cli_repository {
     bool yes;         /* --yes: trust the host key that an SFTP server shows */
     bool system_disk; /* --system-disk */
     bool new_keys;    /* --new-keys: replace the S3 or SFTP keys of a known repository */
+    bool phrase;      /* --paper: ask for a recovery phrase first */
     const char *ca;   /* --ca: the file with the certificate of an S3 server */
     const char
         *password_file; /* --password-file, "-": standard input; else the terminal is asked */
@@ -20,6 +21,9 @@ struct cli_repository {
 #define CLI_CA_OPTION(repo)                                                                        \
     {"--ca FILE", "certificate to trust for an S3 server that is not publicly trusted",            \
      .text = &(repo)->ca}
+#define CLI_PHRASE_OPTION(repo)                                                                    \
+    {"--paper", "open the backups with the recovery phrase of the pool that made them",            \
+     .flag = &(repo)->phrase}
 #define CLI_PASSWORD_OPTION(repo)                                                                  \
     {"--password-file FILE",                                                                       \
      "read the backup password from FILE, for a destination that another pool created; the "       \

@@ -131,7 +131,7 @@ static int forget(struct cli *cli, const char *text, bool yes)
         return code;
     code = cli_confirm(cli, yes,
                        "Forget %s and its password? Its backups stay, but only its printed page "
-                       "opens them then.",
+                       "or the recovery phrase opens them then.",
                        location.text);
     restic_repository_key(location.text, key);
     (void)snprintf(target, sizeof(target), "/v1/backup-places/%s", key);
@@ -151,8 +151,9 @@ static int run(struct cli *cli)
         return cli_usage(cli, "--forget goes with neither --page nor --from");
     if (forgotten != NULL)
         return forget(cli, forgotten, repo.yes);
-    int code = repo.text != NULL || repo.ca != NULL ? cli_repository_resolve(cli, &repo, location)
-                                                    : CLI_OK;
+    int code = repo.text != NULL || repo.ca != NULL || repo.phrase
+                   ? cli_repository_resolve(cli, &repo, location)
+                   : CLI_OK;
     return code != CLI_OK ? code : show(cli, location, cli->args[0], pages);
 }
 
@@ -166,6 +167,7 @@ static const struct cli_option options[] = {
      .text = &forgotten},
     CLI_CA_OPTION(&repo),
     CLI_PASSWORD_OPTION(&repo),
+    CLI_PHRASE_OPTION(&repo),
     CLI_YES_OPTION(&repo.yes),
     {0}};
 

@@ -288,9 +288,12 @@ static const struct cli_option options[] = {
      "name of the new VM (default: the original name, or NAME-restored if that is in use)",
      CLI_FIELD("name")},
     {"--node NODE", "restore the VM on NODE", CLI_FIELD("required_node")},
+    {"--unique", "give the VM a new MAC address and SMBIOS UUID even if its original is gone",
+     .key = "unique", .json = "true"},
     {.include = cli_clone_options},
     CLI_CA_OPTION(&given.repo),
     CLI_PASSWORD_OPTION(&given.repo),
+    CLI_PHRASE_OPTION(&given.repo),
     {"--yes",
      "do not ask before trusting an SFTP server's host key, or before using a backup made before "
      "the VM was encrypted",

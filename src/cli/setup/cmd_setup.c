@@ -18,6 +18,7 @@
 #include "cli/setup/service.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/validate.h"
+#include "cli/sign/cli_phrase.h"
 #include "input/text.h"
 #include "node/pool/options_file.h"
 #include "node/pool/settings.h"
@@ -29,6 +30,7 @@
  * the service. Each step may be repeated, so the same command finishes an interrupted one. */
 
 #define FOUNDED SETUP_CONFIG ".founded"
+#define RECOVERY_PAIR "recovery-key="
 
 enum { LOCK_WAIT_MS = 180000 };
 
@@ -42,6 +44,9 @@ struct setup {
     json_t *status;               /* before the change; NULL: there is no node */
     char socket[PATH_MAX];
     struct setup_result result;
+    bool has_phrase; /* this run has shown a new recovery phrase */
+    char recovery_pair[sizeof(RECOVERY_PAIR) + PPN_HEX_MAX];
+    struct backup_certificate certificate;
     uint8_t old_bytes[INPUT_SETTINGS_FILE_MAX], merged_bytes[INPUT_SETTINGS_FILE_MAX];
 };
 
@@ -322,11 +327,14 @@ static int add_recovery_key(struct setup *setup)
         setup_find(setup->merged, "recovery-key", &key) ||
         setup_find(setup->merged, "admin-key", &key))
         return CLI_OK;
-    struct setup_program phrase = {.argv = SETUP_ARGV("/proc/self/exe", "key", "found"),
-                                   .shows_errors = true};
-    if (setup_run(&phrase, &setup->result) != 0)
+
+    struct admission_key recovery;
+    if (sodium_init() < 0 || cli_phrase_found(&recovery, &setup->certificate) != CLI_OK)
         return CLI_FAILED;
-    int code = take_pair(setup, setup->result.out.text);
+    setup->has_phrase = true;
+
+    ppn_hex(recovery.bytes, sizeof(recovery), stpcpy(setup->recovery_pair, RECOVERY_PAIR));
+    int code = take_pair(setup, setup->recovery_pair);
     return code == CLI_OK ? merge(setup) : code;
 }
 
@@ -432,6 +440,8 @@ static int run(struct setup *setup)
     code = add_recovery_key(setup);
     if (code == CLI_OK)
         code = apply(setup);
+    if (code == CLI_OK && setup->has_phrase)
+        (void)cli_phrase_enrol(setup->cli, &setup->certificate);
     if (code == CLI_OK)
         code = setup_consent_apply(setup->cli, setup->consent, asks);
     return code == CLI_OK ? setup_encryption_apply(setup->cli, wish, asks) : code;

@@ -10,12 +10,14 @@
 #include <unistd.h>
 
 #include "admission/paper.h"
+#include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
 #include "host/os_release.h"
 
 enum { STACK_WIPE_BYTES = 64 * 1024, PROMPT_MAX = 1024 };
 
+#define BACKUP_PHRASE "/v1/backup-phrase"
 #define CLEAR_SCREEN "\033[H\033[2J\033[3J"
 
 struct scratch {
@@ -61,6 +63,8 @@ static enum ppn_error derive(struct scratch *scratch, struct cli_phrase *phrase,
     phrase->key = scratch->pair.key;
     keys_pool_from_phrase(scratch->pair.secret, &phrase->secret);
     keys_sealing_from_phrase(scratch->pair.secret, &phrase->sealing);
+    backup_secret_from_phrase(scratch->pair.secret, &phrase->backup);
+    phrase->certificate = backup_certificate_from_phrase(scratch->pair.secret);
     return PPN_OK;
 }
 
@@ -175,6 +179,32 @@ int cli_phrase_new(struct cli *cli, struct cli_phrase *phrase)
     return code;
 }
 
+int cli_phrase_found(struct admission_key *key, struct backup_certificate *certificate)
+{
+    uint8_t bits[ADMISSION_PAPER_BITS / 8];
+    char words[ADMISSION_PAPER_TEXT], prompt[1024], typed[ADMISSION_PASSPHRASE_MAX + 1];
+    struct admission_keypair pair = {0};
+    struct ppn_failure why = {0};
+    randombytes_buf(bits, sizeof(bits));
+    admission_paper_text(bits, words);
+    enum ppn_error error = admission_paper_key(words, &pair, &why);
+    (void)snprintf(prompt, sizeof(prompt),
+                   ADMISSION_PAPER_NOTE "Press Enter when it is on paper: ", words);
+    if (error == PPN_OK && !cli_ask(prompt, false, typed))
+        error = ppn_fail(&why, PPN_ERROR_UNSUPPORTED,
+                         "a recovery key is shown only on a terminal; run this command in one");
+    *key = pair.key;
+    if (certificate != NULL)
+        *certificate = backup_certificate_from_phrase(pair.secret);
+    admission_keypair_wipe(&pair);
+    explicit_bzero(bits, sizeof(bits));
+    explicit_bzero(words, sizeof(words));
+    explicit_bzero(prompt, sizeof(prompt));
+    if (error != PPN_OK)
+        (void)fprintf(stderr, "ppn: %s\n", why.text);
+    return cli_exit_code(error);
+}
+
 int cli_phrase_send_keys(struct cli *cli, const struct keys_pool_secret *keys, size_t count,
                          const char *target, json_t **answer)
 {
@@ -207,5 +237,48 @@ int cli_phrase_send(struct cli *cli, const struct cli_phrase *phrase, const char
     struct keys_pool_secret keys[] = {phrase->secret, phrase->sealing};
     int code = cli_phrase_send_keys(cli, keys, host_runs_os() ? 2 : 1, target, answer);
     sodium_memzero(keys, sizeof(keys));
+    return code;
+}
+
+bool cli_phrase_enrol(struct cli *cli, const struct backup_certificate *certificate)
+{
+    json_auto_t *body =
+        json_pack("{s:o}", "certificate", ppn_json_hex(certificate, sizeof(*certificate)));
+    const struct api_client_call call = {.method = API_POST, .target = BACKUP_PHRASE, .body = body};
+    struct api_client_failure failure;
+
+    return api_client_do(cli_api(cli), &call, NULL, &failure) == PPN_OK;
+}
+
+static int send_backup_key(struct cli *cli, const struct cli_phrase *phrase)
+{
+    struct keys_pool_secret body[2];
+    json_auto_t *answer = NULL;
+    memcpy(&body[0], &phrase->backup, sizeof(body[0]));
+    memcpy(&body[1], &phrase->key, sizeof(body[1]));
+
+    int code = cli_phrase_send_keys(cli, body, 2, BACKUP_PHRASE, &answer);
+    sodium_memzero(body, sizeof(body));
+    return code;
+}
+
+int cli_phrase_enter(struct cli *cli, json_t **answer)
+{
+    struct cli_phrase phrase = {0};
+    *answer = NULL;
+    (void)sodium_mlock(&phrase, sizeof(phrase));
+
+    int code = cli_phrase_ask(cli, &phrase);
+    if (code == CLI_OK)
+        code = cli_phrase_send(cli, &phrase, "/v1/encryption/paper", answer);
+
+    /* An older daemon does not offer to open backups. */
+    if (code == CLI_OK && cli_flag(*answer, "takes_backup_key")) {
+        code = send_backup_key(cli, &phrase);
+        (void)ppn_json_put(*answer, "opens_backups",
+                           json_boolean(cli_phrase_enrol(cli, &phrase.certificate)));
+    }
+
+    (void)sodium_munlock(&phrase, sizeof(phrase));
     return code;
 }

@@ -6,13 +6,15 @@
 
 #include "admission/crypto.h"
 #include "cli/common/cli.h"
-#include "encryption/keys/core/vm_key.h"
+#include "encryption/keys/core/backup_key.h"
 
 enum { CLI_PHRASE_TRIES = 3 };
 
 struct cli_phrase {
     struct admission_key key; /* the public half of the recovery key */
     struct keys_pool_secret secret, sealing;
+    struct backup_secret backup;
+    struct backup_certificate certificate;
 };
 
 /* Asks for the words, again after a typing error. From then on the process dumps no core, and locks
@@ -27,6 +29,18 @@ int cli_phrase_ask_pair(struct cli *cli, struct admission_keypair *pair);
 
 /* Shows a new recovery phrase, and has the user type it back. */
 int cli_phrase_new(struct cli *cli, struct cli_phrase *phrase);
+
+/* Shows the phrase of a new pool on the terminal, even if standard output is redirected. Only its
+ * public parts are returned; `certificate` may be NULL. */
+int cli_phrase_found(struct admission_key *key, struct backup_certificate *certificate);
+
+/* Asks for the phrase of any pool, and has this machine hold its keys. *answer is the state of
+ * encryption, or NULL after an error; the caller releases it. Never call it on a rented machine. */
+int cli_phrase_enter(struct cli *cli, json_t **answer);
+
+/* Lets a current phrase of this pool open its backups, and returns whether that worked. It prints
+ * nothing, because the pool reports a problem for as long as its phrase is not enrolled. */
+bool cli_phrase_enrol(struct cli *cli, const struct backup_certificate *certificate);
 
 /* Warns before words are asked for, if the pool ever had a sealed machine and this is none. */
 void cli_phrase_warn(struct cli *cli);

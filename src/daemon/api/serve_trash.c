@@ -6,6 +6,7 @@
 #include "daemon/api/serve_internal.h"
 #include "node/pool/flows.h"
 #include "node/vms/directory.h"
+#include "node/vms/hardware_ids.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/name_claims.h"
@@ -177,11 +178,22 @@ static bool restore(struct restoring *restoring)
         return false;
     if (goes_aside(flows, vm, restoring->spec.config.name) && !set_aside(restoring, host))
         return false;
+    node_hardware_id_untrash(flows, &vm->info);
     api_request_watch(restoring->request,
                       &(struct api_watch){.context = restoring, .gone = on_gone});
     node_moved_restore(flows->moved, &vm->info, restoring->spec.config.name, on_restored,
                        restoring);
     return true;
+}
+
+static const char *mac_warning(const struct restoring *restoring)
+{
+    const struct ppn_vm_info *info = &restoring->vm.info;
+    struct ppn_request_id hardware = ppn_vm_hardware_id(&info->id, &info->config.demand);
+
+    return info->config.demand.lan && node_hardware_id_taken(restoring->flows, &hardware, &info->id)
+               ? ". It will also get a new MAC address, because another VM now uses its old one"
+               : "";
 }
 
 static void on_name(void *context, const struct ppn_failure *failure)
@@ -194,8 +206,8 @@ static void on_name(void *context, const struct ppn_failure *failure)
             return;
         if (failure != NULL && failure->code == PPN_ERROR_EXISTS)
             api_reply_error(request, PPN_ERROR_EXISTS,
-                            "another VM is named %s; give this one a new name: --name NAME",
-                            restoring->spec.config.name);
+                            "another VM is named %s; give this one a new name: --name NAME%s",
+                            restoring->spec.config.name, mac_warning(restoring));
         else if (failure != NULL)
             api_reply_failure(request, failure);
     }

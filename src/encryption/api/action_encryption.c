@@ -162,7 +162,7 @@ static void hold(struct pending *pending)
     if (pending->size > KEYS_SIZE)
         node_sealing_hold(pending->flows->keys, &pending->secret.sealing);
     if (node_keys_hold(pending->flows->keys, &pending->secret.pool, &own, &failure) == PPN_OK)
-        finish(pending, NULL, json_pack("{sb}", "own_paper", own));
+        finish(pending, NULL, json_pack("{sb sb}", "own_paper", own, "takes_backup_key", true));
     else
         finish(pending, &failure, NULL);
 }

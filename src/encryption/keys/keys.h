@@ -87,6 +87,10 @@ enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id
 enum ppn_error node_keys_hold(struct node_keys *keys, const struct keys_pool_secret *secret,
                               bool *own, struct ppn_failure *failure) PPN_CHECK;
 
+bool node_keys_holds_phrase(const struct node_keys *keys);
+/* While pinned, the keys of a held phrase do not expire. Afterwards their time starts over. */
+void node_keys_pin_phrase(struct node_keys *keys, bool pinned);
+
 /* Cancels the callback with this context. Its work goes on. */
 void node_keys_forget(struct node_keys *keys, const void *context);
 

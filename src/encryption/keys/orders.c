@@ -196,6 +196,17 @@ enum ppn_error node_keys_hold(struct node_keys *keys, const struct keys_pool_sec
     return PPN_OK;
 }
 
+bool node_keys_holds_phrase(const struct node_keys *keys)
+{
+    return keys_phrase(keys->core) != NULL;
+}
+
+void node_keys_pin_phrase(struct node_keys *keys, bool pinned)
+{
+    for (; keys != NULL; keys = keys->sealing)
+        keys_pin_phrase(keys->core, pinned, os_now(keys->config.pool->loop));
+}
+
 void node_keys_forget(struct node_keys *keys, const void *context)
 {
     if (keys->done_context == context)

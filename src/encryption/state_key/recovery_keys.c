@@ -72,6 +72,12 @@ uint32_t recovery_keys_read(const struct node_flows *flows,
     return known;
 }
 
+uint32_t recovery_keys_hashes(const struct node_flows *flows,
+                              struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX])
+{
+    return read_hashes(flows->pool->log, hashes);
+}
+
 bool recovery_key_is_missing(const struct node_flows *flows, const struct admission_key *key)
 {
     struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];

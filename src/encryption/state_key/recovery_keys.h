@@ -13,6 +13,10 @@ struct node_flows;
 uint32_t recovery_keys_read(const struct node_flows *flows,
                             struct admission_key keys[static ADMISSION_RECOVERY_MAX]);
 
+/* Their hashes, including those of keys that this node does not know. */
+uint32_t recovery_keys_hashes(const struct node_flows *flows,
+                              struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX]);
+
 /* Whether the log names this key now, and no setting has it yet. */
 bool recovery_key_is_missing(const struct node_flows *flows, const struct admission_key *key);
 

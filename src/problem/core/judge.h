@@ -45,6 +45,10 @@ struct problem_pool {
     bool trusted;                    /* and has the shared settings, and so the state of backups */
     uint32_t machines;               /* that have not left */
     bool no_recovery;
+    struct {
+        const char *enter_on;      /* the machine on which to enter it once, or NULL */
+        const char *place, *cause; /* a destination whose escrow cannot be written, or NULL */
+    } phrase;
     struct problem_retention retention;
     const char *prune_failure;
     struct problem_subject joiner; /* of the oldest request */

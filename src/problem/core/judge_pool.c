@@ -73,6 +73,10 @@ void problem_judge_pool(struct problem_list *list, const struct problem_pool *po
         PROBLEM_ADD(list, POOL_WITHOUT_KVM, &pool->subject);
     if (pool->zone.name == NULL && pool->zone.matters && pool->trusted)
         PROBLEM_ADD(list, NO_TIME_ZONE, &pool->subject);
+    if (pool->phrase.enter_on != NULL)
+        PROBLEM_ADD(list, PHRASE_NEEDED, &pool->subject, pool->phrase.enter_on);
+    if (pool->phrase.place != NULL)
+        PROBLEM_ADD(list, PHRASE_UNSTORED, &pool->subject, pool->phrase.place, pool->phrase.cause);
     if (pool->no_recovery)
         PROBLEM_ADD(list, NO_RECOVERY, &pool->subject);
     if (pool->joins > 0)

@@ -22,7 +22,8 @@ static bool is_granted(const struct vm_address *address, const struct vm_address
 static bool has_own_card(const struct vm_record *record)
 {
     uint8_t mac[sizeof(record->status.address.lan_mac)];
-    vm_address_lan_mac(&record->id, mac);
+    struct ppn_request_id hardware = ppn_vm_hardware_id(&record->id, &record->config.demand);
+    vm_address_lan_mac(&hardware, mac);
     return record->config.demand.lan &&
            memcmp(record->status.address.lan_mac, mac, sizeof(mac)) == 0;
 }

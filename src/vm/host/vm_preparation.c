@@ -290,8 +290,9 @@ enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare 
         return PPN_OK;
     error = vm_host_choose_address(host, record->config.group[0] != 0, &record->status.address,
                                    failure);
+    struct ppn_request_id hardware = ppn_vm_hardware_id(&record->id, &record->config.demand);
     if (!error && demand->lan)
-        vm_address_lan_mac(&record->id, record->status.address.lan_mac);
+        vm_address_lan_mac(&hardware, record->status.address.lan_mac);
     return error;
 }
 

@@ -14,6 +14,7 @@
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_aside.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_hardware_id.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_instance.h"
 
@@ -135,6 +136,7 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
         set_damaged(host, id, &record, why.text);
         return PPN_OK;
     }
+    vm_hardware_id_infer(&record);
     if (!vm_instance_add(host, &record))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return PPN_OK;

@@ -200,6 +200,7 @@ void vm_config_of_copy(struct ppn_vm_config *config)
     memset(config->usb, 0, sizeof(config->usb));
     config->demand.image_hash = (struct ppn_hash){0};
     config->demand.image_bytes = 0;
+    config->demand.hardware_id = (struct ppn_request_id){0};
     memset(config->demand.node, 0, sizeof(config->demand.node));
     config->protection = (struct ppn_protection){.copy = PPN_REPLICA_OWN};
 }

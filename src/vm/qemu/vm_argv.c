@@ -149,11 +149,25 @@ static void add_boot(struct vm_argv *argv, const struct vm_qemu *qemu)
         option(argv, "-global", "driver=cfi.pflash01,property=secure,value=on");
 }
 
+/* A process is recognised by its -uuid, so that stays the VM's id. The guest sees the UUID that
+ * comes last on the command line. */
+static void add_uuid(struct vm_argv *argv, const struct vm_qemu *qemu)
+{
+    char text[PPN_UUID_TEXT];
+    option(argv, "-uuid", argv->uuid);
+    if (ppn_request_id_equal(&qemu->hardware_id, &(struct ppn_request_id){0}))
+        return;
+
+    ppn_request_id_text(&qemu->hardware_id, text);
+    add(argv, "-smbios");
+    addf(argv, "type=1,uuid=%s", text);
+}
+
 static void add_machine(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     add(argv, "-name");
     addf(argv, "guest=%s", qemu->name);
-    option(argv, "-uuid", argv->uuid);
+    add_uuid(argv, qemu);
     add(argv, "-machine");
     addf(argv, "%s,usb=off,vmport=off,dump-guest-core=off%s%s", or_else(qemu->machine_type, "q35"),
          secure_boot(qemu) ? ",smm=on" : "",

@@ -97,6 +97,7 @@ uint32_t vm_cd_set(const struct ppn_hash *hash, uint32_t drive);
 struct vm_qemu {
     const char *program; /* "qemu-system-x86_64" */
     struct ppn_request_id id;
+    struct ppn_request_id hardware_id; /* as in struct ppn_demand */
     const char *name; /* valid by ppn_name_valid */
     uint64_t memory_bytes;
     uint32_t vcpus;

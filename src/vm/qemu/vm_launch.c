@@ -326,6 +326,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
     struct vm_qemu qemu = {
         .program = launch->program,
         .id = record->id,
+        .hardware_id = record->config.demand.hardware_id,
         .name = record->config.name,
         .memory_bytes = sizes.memory_bytes,
         .vcpus = sizes.vcpus,

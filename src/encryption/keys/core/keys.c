@@ -247,6 +247,8 @@ static bool is_alone(const struct keys *keys)
 
 static void follow_phrase(struct keys *keys, struct ppn_instant now)
 {
+    if (keys->phrase_pinned)
+        keys->phrase_until = ppn_after(now, ppn_seconds(KEYS_PHRASE_S));
     if (keys->has_phrase && ppn_due(keys->phrase_until, now)) {
         sodium_memzero(&keys->phrase, sizeof(keys->phrase));
         keys->has_phrase = false;

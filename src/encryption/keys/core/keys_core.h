@@ -156,6 +156,8 @@ enum ppn_error keys_change_policy(struct keys *keys, const struct attest_policy 
  * this node. UNAUTHORIZED: this node is away. NOT_FOUND: it is unknown. UNREACHABLE: it is off. */
 enum ppn_error keys_unlock(struct keys *keys, const struct ppn_node_id *member,
                            struct ppn_instant now) PPN_CHECK;
+/* A pinned phrase does not expire. Its KEYS_PHRASE_S start over when it is unpinned. */
+void keys_pin_phrase(struct keys *keys, bool pinned, struct ppn_instant now);
 /* Holds the key from a typed recovery phrase for KEYS_PHRASE_S. UNSUPPORTED: this node is rented. */
 enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *phrase,
                          struct ppn_instant now) PPN_CHECK;

@@ -87,7 +87,7 @@ struct keys {
     struct ppn_instant status_at;
     struct keys_message message;
 
-    bool has_secret, has_phrase;
+    bool has_secret, has_phrase, phrase_pinned;
     struct keys_pool_secret secret, phrase;
     struct keys_pool_public phrase_public;
     struct ppn_instant secret_until, phrase_until;

@@ -213,6 +213,13 @@ enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *phras
     return PPN_OK;
 }
 
+void keys_pin_phrase(struct keys *keys, bool pinned, struct ppn_instant now)
+{
+    if (pinned || keys->phrase_pinned)
+        keys->phrase_until = ppn_after(now, ppn_seconds(KEYS_PHRASE_S));
+    keys->phrase_pinned = pinned;
+}
+
 void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant now)
 {
     if (keys->inside && keys_on(keys) && keys->at_home && !keys_self_away(keys))

@@ -127,7 +127,7 @@ renew_vpn() {
 
 use_paper() {
     title "Use the recovery phrase"
-    printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine' \
+    printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine, or open backups' \
         'a  Give this machine the admin key, because the first one is gone for good' \
         'd  Unlock a phone or PC that only looks' 'v  Give the VPN a new key, after a theft' \
         's  Seal this machine' 'r  Make a new paper' 'l  Open the locked disk of another machine'
