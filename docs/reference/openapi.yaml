@@ -492,7 +492,7 @@ paths:
   /v1/encryption/paper:
     put:
       operationId: encryption_paper
-      summary: Loads the key of a recovery phrase on this node for 30 minutes. The phrase may belong to another pool
+      summary: Loads the key of a recovery phrase on this node for 30 minutes, or longer during a restore. The phrase may belong to another pool
       description: Not available through the web UI or on a rented machine.
       requestBody:
         description: The 32 bytes that ppn derives from the recovery phrase
@@ -1792,13 +1792,49 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/GuestDownload' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-phrase:
+    post:
+      operationId: backup_phrase_enrol
+      summary: Lets a current recovery phrase of this pool open all its backup destinations
+      description: Not available through the web UI or on a rented machine.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [certificate]
+              properties:
+                certificate: { type: string, description: "The public backup key, the public recovery key and two signatures, as 384 hex digits" }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+    put:
+      operationId: backup_phrase_hold
+      summary: Loads the backup key of any pool's recovery phrase on this node
+      description: Call `PUT /v1/encryption/paper` first; both keys are discarded together. Not available through the web UI.
+      requestBody:
+        description: The secret backup key and the public recovery key (64 bytes in total), which ppn derives from the phrase
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/backup-places:
     get:
       operationId: backup_places
       summary: Lists the pool's backup destinations
       responses:
         "200":
-          description: An object with "node" (this node) and "places". Each destination has "key", "location", "kind" (folder, sftp, s3 or smb) and "repository"
+          description: An object with "node" (this node) and "places". Each destination has "key", "location", "kind" (folder, sftp, s3 or smb), "repository" and "phrase", which says whether the recovery phrase opens it (opens, pending, failed, needed if the phrase must be entered once, or none if the pool has no phrase)
           content:
             application/json:
               schema: { type: object }
@@ -1810,6 +1846,7 @@ paths:
       description: |
         Fails with `exists` if the destination already has a repository whose password is required. If the destination
         is the `path` of a volume on a USB disk, the volume is mounted first.
+        Without `password`, a recovery phrase that is held on the machine that opens the destination is also tried.
       requestBody:
         content:
           application/json:
@@ -2069,6 +2106,7 @@ paths:
                 place: { type: string, description: The backup destination. Optional if the pool has only one }
                 name: { type: string, description: "Defaults to the original name, or to NAME-restored if that name is taken" }
                 stopped: { type: boolean }
+                unique: { type: boolean, description: Use a new MAC address and SMBIOS UUID even if the original is gone }
                 as_it_was: { type: boolean, description: Leave the VM stopped if the original was stopped at the time of the backup }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -3803,6 +3841,7 @@ components:
         default: { type: boolean, description: New VMs are encrypted }
         helpers: { type: array, items: { type: string }, description: The only machines that may act as helpers. An empty list allows any other member }
         paper_seconds: { type: integer, description: How much longer an entered recovery phrase stays loaded on this node }
+        takes_backup_key: { type: boolean, description: "Set after a recovery phrase was entered, if this node has /v1/backup-phrase" }
         own_paper: { type: boolean, description: The recovery phrase that was just entered belongs to this pool }
         key_id: { type: string, description: The ID of the pool key. Absent if the pool has no key }
         sealing_key_id: { type: string, description: Absent in a pool without sealed machines }
@@ -4094,6 +4133,7 @@ components:
         sealed: { type: boolean, description: The VM runs only on sealed machines }
         locked: { type: boolean, description: "The VM is encrypted, and its node does not have the key" }
         no_cloud_init: { type: boolean, description: "The guest runs without cloud-init, so it has no IPv6 address and none of PPN's keys" }
+        smbios_uuid: { type: string, description: "The UUID that the guest sees. It is the VM's ID, unless the VM replaced another one" }
         lan_mac: { type: string, description: The MAC address of the VM's LAN interface }
         private: { type: boolean, description: The VM is never placed on a rented machine }
         revision: { type: integer, description: "The number of changes made to the VM. This field and those below are absent if its node runs 0.2.0, or lists hundreds of VMs with many labels" }

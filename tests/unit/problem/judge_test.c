@@ -434,6 +434,11 @@ Test(judge, the_pool)
     WITH(has_vm = false, pool.machines = 1, pool.channels = 0, pool.no_recovery = true);
     cr_expect(RAISED("no-vms") && RAISED("one-machine") && RAISED("no-alerts") &&
               RAISED("no-recovery"));
+    NOT_RAISED("backup-phrase");
+    WITH(pool.phrase.enter_on = "attic");
+    cr_expect(RAISED("backup-phrase")->advice.next.action == PPN_ACTION_UNLOCK_PAPER);
+    WITH(pool.phrase.enter_on = NULL, pool.phrase.place = "nas:/b", pool.phrase.cause = "full");
+    cr_expect(RAISED("backup-phrase")->advice.next.action == PPN_ACTION_LIST_BACKUPS);
     WITH(pool.operates = false);
     NOT_RAISED("no-vms");
     WITH(pool.joins = 9, pool.joiner = node.subject, pool.failed_alert.error = "refused");

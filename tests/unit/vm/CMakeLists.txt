@@ -40,7 +40,7 @@ ppn_check(unit_fence COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/fence.py $<TARG
 ppn_test(unit_vm_luks SOURCES luks_test.c LINK ppn_vm_shell)
 set_target_properties(unit_vm_luks PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_dependencies(unit_vm_luks ppn-confine)
-ppn_test(unit_vm_keys SOURCES keys_test.c overwrite_test.c sealed_test.c LINK ppn_vm_shell ppn_vm)
+ppn_test(unit_vm_keys SOURCES keys_test.c overwrite_test.c recovery_test.c sealed_test.c LINK ppn_vm_shell ppn_vm)
 ppn_test(unit_vm_cpu SOURCES convergence_test.c cpu_test.c LINK ppn_vm_shell ppn_vm ppn_host ppn_move_core)
 ppn_test(unit_log_sender SOURCES log_send_nbd_test.c log_sender_test.c LINK ppn_log_send_nbd ppn_write_log)
 ppn_check(unit_log_send COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/log_send.py $<TARGET_FILE:ppn-log-send>)

@@ -218,7 +218,7 @@ export function AddPlace(props: Props) {
         <TextField
           label="Backup password"
           type="password"
-          hint="Only needed if the destination already contains backups. The password is on your printed recovery sheet."
+          hint="Only needed if the destination already contains backups. The password is on your printed recovery sheet. To use the recovery phrase instead, leave this empty and first enter the phrase on the machine itself: press p and then u on its screen, or run sudo ppn unlock --paper. Never enter the phrase in a browser."
           {...bind("password")}
         />
       )}

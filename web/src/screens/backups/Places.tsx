@@ -9,6 +9,13 @@ import { isUsb, type Place, type Schedule } from "./plan";
 import { placeTitle, type UsbDisk } from "./usb";
 
 const KINDS = { folder: "A disk or a mounted share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
+const OPENS_WITH = {
+  none: "Opens only with its printed password.",
+  needed: "Opens only with its printed password, until you enter the recovery phrase once on a machine.",
+  pending: "The recovery phrase will also open it after the next backup.",
+  failed: "The recovery phrase may not open it, so keep its printed password.",
+  opens: "Opens with the recovery phrase or its printed password.",
+};
 
 function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled: boolean; onDone: () => void; onClose: () => void }) {
   const [sure, setSure] = useState(false);
@@ -22,8 +29,8 @@ function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled
       onSubmit={() => request("DELETE", path`/v1/backup-places/${place.key}`).then(onDone)}
     >
       <p>
-        The pool will forget {place.location} and its password. The backups are not deleted, but you will need the printed recovery sheet to
-        open them.
+        The pool will forget {place.location} and its password. The backups are not deleted, but you will need the printed recovery sheet
+        {place.phrase === "opens" && " or the recovery phrase"} to open them.
       </p>
       {scheduled && <Note tone="warn">The backup schedule uses this destination. Change the schedule or turn it off first.</Note>}
       <Checkbox label="I have the printed recovery sheet, or no longer need these backups" checked={sure} onChange={setSure} />
@@ -59,6 +66,7 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
             <div>
               <strong>{isUsb(place) ? placeTitle(place.location, disks) : place.location}</strong>
               <span class="hint">{isUsb(place) ? place.location : KINDS[place.kind]}</span>
+              {place.phrase && <div class="hint">{OPENS_WITH[place.phrase]}</div>}
             </div>
             {own && (
               <div class="row">

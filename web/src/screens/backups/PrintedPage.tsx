@@ -23,8 +23,8 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
       {data && (
         <div class="stack printed">
           <Note tone="warn">
-            <strong>Print this sheet and keep it in another building.</strong> Without the password, nobody can read these backups, not even
-            you. Anyone who has both the password and the backups can read all your VMs.
+            <strong>Print this sheet and keep it in another building.</strong> Without the password or the recovery phrase, nobody can read
+            these backups, not even you. Anyone who has both the password and the backups can read all your VMs.
           </Note>
           <Facts
             rows={[

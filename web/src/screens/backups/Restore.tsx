@@ -48,6 +48,16 @@ function Effect({ replaced }: { replaced: string | undefined }) {
   );
 }
 
+function SameMac(props: { checked: boolean; onChange: (checked: boolean) => void }) {
+  return (
+    <Checkbox
+      label="Keep the original’s MAC address and UUID"
+      hint="Applies if no other VM in this pool has them. Turn this off if the original still runs in another pool."
+      {...props}
+    />
+  );
+}
+
 const UNENCRYPTED = (
   <Note tone="warn">
     This backup was made before the VM was encrypted. The restored disk will be stored unencrypted until you encrypt it.
@@ -56,7 +66,7 @@ const UNENCRYPTED = (
 
 export function Restore({ places, first, vm, onClose }: Props) {
   const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
-  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, inPlace: false });
+  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, sameMac: true, inPlace: false });
   const may = useMay();
   const { vms } = usePool();
   const { task, run, leadTo } = useTask();
@@ -74,7 +84,13 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const restore = async () => {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
     set("name")(name);
-    const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start });
+    const { result } = await run("/v1/restores", {
+      backup: backup?.id,
+      place: form.key,
+      name,
+      stopped: !form.start,
+      unique: form.sameMac ? undefined : true,
+    });
     if (typeof result?.old_ports === "string")
       toast(`The original VM published ${result.old_ports}. Nothing is published for the restored VM.`);
     leadTo("vms", name);
@@ -109,6 +125,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
             />
           )}
           {!inPlace && <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />}
+          {!present && <SameMac checked={form.sameMac} onChange={set("sameMac")} />}
           {!inPlace && (
             <Checkbox
               label="Start the new VM"

@@ -6,6 +6,8 @@ export interface Place {
   key: string;
   location: string;
   kind: "folder" | "sftp" | "s3" | "smb";
+  /** Whether the recovery phrase opens it. Older nodes omit this. */
+  phrase?: "none" | "needed" | "pending" | "failed" | "opens";
 }
 
 export interface Schedule {
