@@ -934,7 +934,7 @@ paths:
                         data_age_ms: { type: integer, description: "The age of the replica, which contains everything that the guest wrote before that point" }
                         in_step: { type: boolean, description: The replica is confirmed to contain every flushed write. This field and the next three also appear in the task's result }
                         certain_unix_ms: { type: integer, description: The replica contains everything that was flushed before this time. Absent if its machine runs an older version }
-                        verdict: { type: string, description: "With synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted, encrypted-windows or replay-failed" }
+                        verdict: { type: string, description: "With synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted, encrypted-windows, unflushed or replay-failed. In a task's result, in-step changes to diverged if the previous node returns with newer writes" }
                         replay_failure: { type: string, description: Why the replica's write log could not be replayed }
                         note: { type: string, description: A human-readable explanation of `verdict` }
                         start: { type: boolean }
@@ -1297,6 +1297,116 @@ paths:
                         disk_bytes: { type: integer }
                         memory_bytes: { type: integer }
                         vcpus: { type: integer }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/recovery-points:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: recovery_points
+      x-from: local
+      summary: Lists the VM's recovery points on all members
+      responses:
+        "200":
+          description: The recovery points
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, vm_id, recovery_points, unreachable]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  vm_id: { type: string }
+                  recovery_points: { type: array, items: { $ref: '#/components/schemas/RecoveryPoint' } }
+                  unreachable: { type: array, items: { type: string }, description: The nodes that could not be checked }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/recovery-points/{point}/restore:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { name: point, in: path, required: true, schema: { type: string }, description: The name of the recovery point }
+    post:
+      operationId: recovery_point_restore
+      x-from: members
+      summary: Starts a task that restores a recovery point. The "snapshot" in the result preserves the previous state. Requires `operate`
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, node]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                node: { type: string, description: The node that stores the recovery point }
+                allow_rented: { type: boolean, description: Required if the recovery point is not `trusted` }
+                grace_seconds: { type: integer, minimum: 0, maximum: 3600 }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies/{vm}/recovery-points:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: copy_recovery_points
+      x-from: members
+      summary: Lists the recovery points that this node stores for the VM with this ID. Requires `operate`
+      responses:
+        "200":
+          description: The recovery points, oldest first
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, recovery_points]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  recovery_points: { type: array, items: { $ref: '#/components/schemas/RecoveryPoint' } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies/{vm}/recovery-points/{point}:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { name: point, in: path, required: true, schema: { type: string }, description: The name of the recovery point }
+    delete:
+      operationId: recovery_point_remove
+      x-from: members
+      summary: Deletes a recovery point of the VM with this ID. Requires `operate`
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: The node that stores the recovery point. Defaults to this node }
+      responses:
+        "200":
+          description: Deleted
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, done]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  done: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: recovery_point_read
+      x-from: members
+      summary: Offers the files of a recovery point for transfer. Only the VM's node may call this, during a restore
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, step]
+              properties:
+                id: { type: string, description: A UUID that identifies the transfer }
+                step: { type: string, enum: [open, extract, close] }
+      responses:
+        "200":
+          description: The state of the transfer
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, extracted, pack_hash]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  extracted: { type: boolean, description: The requested blocks are ready }
+                  pack_hash: { type: string, description: The checksum of the point's settings and firmware state }
         default: { $ref: '#/components/responses/Failure' }
   /v1/copies/{vm}:
     parameters:
@@ -3695,6 +3805,15 @@ components:
     Done:
       type: object
       properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } }
+    RecoveryPoint:
+      type: object
+      required: [name, data_unix_ms, expires_unix_ms]
+      properties:
+        name: { type: string }
+        data_unix_ms: { type: integer, description: When the VM had this content }
+        expires_unix_ms: { type: integer }
+        node: { type: string, description: The node that stores it }
+        trusted: { type: boolean, description: That node has `operate` and is not rented }
     CopyWarning:
       type: string
       description: The VM was changed, but the change has not reached its replica, so a failover could undo it. The request waits up to 12 s for the replica before returning this warning.
@@ -4114,6 +4233,7 @@ components:
         scrubbing: { type: boolean, description: "A scrub has started and has not finished" }
         scrub_overdue: { type: boolean, description: "A scrub has not finished within a week" }
         taken_in_step: { type: boolean, description: No data was lost in the failover that brought the VM to its current node }
+        divergence: { type: string, description: "Whether a disk in the trash has writes that a failover missed: none, possible or confirmed. A confirmed disk does not expire, regardless of `trash_hours`" }
         has_keepers: { type: boolean, description: Automatic failover (`restart_elsewhere`) is active }
         keeper_note: { type: string, description: "Why `restart_elsewhere` is inactive or `sync` has no witness, or a related warning" }
         backup_unix_ms: { type: integer, description: "When the data in the latest complete backup was captured, or 0 if there is no backup" }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* The snapshots of a VM: the list, and the tasks that take one, remove one and revert to one. A
- * restore in place is here too, since it is a revert to a backup. */
+ * restore in place is here too, since it is a revert to a backup or to a recovery point. */
 
 #include <string.h>
 
@@ -15,6 +15,8 @@
 
 struct arguments {
     char name[PPN_NAME_MAX + 1];
+    char node[PPN_NAME_MAX + 1];
+    bool allow_rented;
     uint32_t grace_seconds;
     char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
 };
@@ -135,6 +137,55 @@ const struct node_action node_action_revert = {.feature = PPN_FEATURE_VM_CHANGES
                                                .arguments_size = sizeof(struct arguments),
                                                .fields = grace_fields,
                                                .run = run_revert};
+
+static const struct api_field point_fields[] = {
+    {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
+    {API_NAME(struct arguments, node, "node"), .required = true},
+    {API_BOOL(struct arguments, allow_rented, "allow_rented")},
+    API_FIELDS_END};
+
+/* Nothing proves that a recovery point is genuine, so trusting its machine is the owner's choice. */
+static enum ppn_error find_holder(const struct node_call *call, struct node_member *holder,
+                                  struct ppn_failure *failure)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    if (!ppn_name_valid(api_request_segment(call->request, 1)) ||
+        !node_member_by_name(pool, arguments->node, holder) ||
+        ppn_node_id_equal(&holder->id, &pool->identity.id))
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND,
+                             PPN_NEXT(LIST_RECOVERY_POINTS, call->vm.info.config.name),
+                             "%s has no such recovery point; see {next}", arguments->node);
+
+    if (!arguments->allow_rented && !node_shared_trusted(pool, &holder->id))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "%s is rented or has limited permissions, and could have altered this "
+                        "recovery point; if you trust it, add --allow-rented",
+                        holder->name);
+    return node_check_features(pool, &holder->id, PPN_FEATURE_RECOVERY_POINTS, failure);
+}
+
+static void run_restore_point(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct node_member holder;
+    struct ppn_failure failure;
+    if (find_holder(call, &holder, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (may_begin(call, VM_SNAPSHOT_REVERT, "")) {
+        struct node_task_step first =
+            node_restore_point_first_step(&call->vm.info, api_request_segment(call->request, 1),
+                                          &holder.id, arguments->grace_seconds);
+        node_call_begin_task(call, &node_restore_point_kind, &first);
+    }
+}
+
+const struct node_action node_action_restore_point = {.feature = PPN_FEATURE_RECOVERY_POINTS,
+                                                      .task = true,
+                                                      .kind = &node_restore_point_kind,
+                                                      .arguments_size = sizeof(struct arguments),
+                                                      .fields = point_fields,
+                                                      .run = run_restore_point};
 
 static const struct api_field restore_fields[] = {
     {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},

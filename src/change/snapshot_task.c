@@ -5,14 +5,16 @@
 #include <string.h>
 
 #include "backup/restore_fetch.h"
+#include "base/json.h"
 #include "node/pool/flows.h"
 #include "os/os_file.h"
+#include "replica/recovery_fetch.h"
 #include "vm/host/vm_host.h"
 
 enum { START_S = 30 }; /* a revert waits this long for its guest to run again */
 enum { MESH_S = 60 };  /* a resumed restore waits this long for the machine with the backups */
 
-enum step { BEGUN, FAILED, FETCH, STEPS };
+enum step { BEGUN, FAILED, FETCH, FETCH_POINT, STEPS };
 
 struct work {
     struct node_task *task;
@@ -28,11 +30,17 @@ struct work {
     bool restores;
     char folder[OS_PATH_MAX]; /* of the fetched files */
     struct node_restore_fetch fetch;
+    struct node_recovery_fetch *point_fetch;
 };
 
 static bool runs(const struct ppn_vm_info *vm)
 {
     return vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
+}
+
+static bool restores_point(const struct work *work)
+{
+    return node_task_kind_of(work->task) == &node_restore_point_kind;
 }
 
 static void end(struct work *work, const struct ppn_failure *failure, json_t *result)
@@ -87,6 +95,17 @@ struct node_task_step node_restore_into_first_step(const char *place, const char
                                    .state = json_pack("{s:s, s:s, s:I}", "place", place, "backup",
                                                       backup, "grace_seconds",
                                                       (json_int_t)grace_seconds)};
+}
+
+struct node_task_step node_restore_point_first_step(const struct ppn_vm_info *vm, const char *point,
+                                                    const struct ppn_node_id *holder,
+                                                    uint32_t grace_seconds)
+{
+    return (struct node_task_step){
+        .row = FETCH_POINT,
+        .state = json_pack("{s:s, s:o, s:I, s:b}", "name", point, "holder",
+                           ppn_json_hex(holder->bytes, sizeof(holder->bytes)), "grace_seconds",
+                           (json_int_t)grace_seconds, "ran", runs(vm))};
 }
 
 /* What a reverted VM does now, as the end of a sentence. */
@@ -202,6 +221,14 @@ static void on_step(void *context, const char *step)
     node_task_log_step(node_task_kind_name(work->task), step, node_task_id(work->task));
 }
 
+static enum ppn_error hold_vm(struct work *work, const char *why, struct ppn_failure *failure)
+{
+    if (work->hold != NULL)
+        return PPN_OK;
+    return vm_hold_take(work->host, node_task_vm(work->task), why, on_guest, work, &work->hold,
+                        failure);
+}
+
 static void begin(void *context)
 {
     static const char *const reasons[] = {
@@ -216,12 +243,12 @@ static void begin(void *context)
                                           .id = *node_task_id(work->task),
                                           .name = work->restores ? NULL : work->name,
                                           .stop_timeout = ppn_seconds(grace_seconds),
+                                          .has_changes = restores_point(work),
                                           .on_step = on_step,
                                           .done = on_done,
                                           .context = work};
-    const char *why = work->restores ? "it is being restored from a backup" : reasons[work->verb];
-    if (vm_hold_take(work->host, node_task_vm(work->task), why, on_guest, work, &work->hold,
-                     &failure) != PPN_OK ||
+    const char *why = work->restores ? "it is being restored" : reasons[work->verb];
+    if (hold_vm(work, why, &failure) != PPN_OK ||
         vm_snapshot_begin(work->hold, &request, &work->op, &failure) != PPN_OK)
         fail(work, &failure);
 }
@@ -276,10 +303,52 @@ static void fetch_soon(void *context)
     node_task_after(work->task, ppn_ms(0), fetch);
 }
 
+static void on_point_fetched(void *context, const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    if (failure != NULL) {
+        let_run(work);
+        fail(work, failure);
+        return;
+    }
+
+    node_recovery_fetch_close(work->point_fetch);
+    work->point_fetch = NULL;
+    node_task_step(work->task, &(struct node_task_step){BEGUN, "Replacing the disk", NULL});
+}
+
+/* The hold continues into the next step, because the fetched differences fit only this disk. */
+static void fetch_point(void *context)
+{
+    struct work *work = context;
+    const json_t *state = node_task_state(work->task);
+    struct ppn_failure failure;
+    if (hold_vm(work, "it is being restored", &failure) != PPN_OK) {
+        fail(work, &failure);
+        return;
+    }
+
+    struct node_recovery_fetch_config config = {
+        .flows = work->flows,
+        .hold = work->hold,
+        .vm = *node_task_vm(work->task),
+        .point = work->name,
+        .stop_timeout = ppn_seconds((uint32_t)ppn_json_count(state, "grace_seconds")),
+        .context = work,
+        .progress = on_fetch_progress,
+        .done = on_point_fetched};
+    if (ppn_unhex(ppn_json_text(state, "holder"), config.holder.bytes, PPN_ID_SIZE) != PPN_OK)
+        fail(work, &PPN_FAILURE(PPN_ERROR_CORRUPT, "the stored task is damaged"));
+    else if ((work->point_fetch = node_recovery_fetch_begin(&config)) == NULL)
+        fail(work, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
+}
+
 static const struct node_step_row steps[STEPS] = {
     [BEGUN] = {"begun", .run = begin},
     [FAILED] = {"failed", .run = end_failed_revert, .retry = true},
     [FETCH] = {"fetch", "Fetching the backup", .run = fetch_soon},
+    [FETCH_POINT] = {"fetch-point", "Stopping the VM and fetching the blocks that differ",
+                     .run = fetch_point},
 };
 
 static bool open_work(void *context, struct node_task *task, void *flows)
@@ -293,7 +362,7 @@ static bool open_work(void *context, struct node_task *task, void *flows)
     work->verb = strcmp(kind, "snapshot") == 0      ? VM_SNAPSHOT_TAKE
                  : strcmp(kind, "snapshot-rm") == 0 ? VM_SNAPSHOT_REMOVE
                                                     : VM_SNAPSHOT_REVERT;
-    work->restores = strcmp(kind, node_restore_into_kind.name) == 0;
+    work->restores = strcmp(kind, node_restore_into_kind.name) == 0 || restores_point(work);
     ppn_request_id_text(node_task_vm(task), vm);
     (void)snprintf(work->folder, sizeof(work->folder), "%s/vms/%s/" VM_FETCHED_FOLDER,
                    work->flows->pool->options.state_dir, vm);
@@ -308,6 +377,8 @@ static void cancel(void *context)
     if (node_task_row(work->task) == FETCH) {
         node_restore_fetch_cancel(&work->fetch);
         fail(work, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
+    } else if (work->point_fetch != NULL) {
+        on_point_fetched(work, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
     } else if (work->op != NULL) {
         vm_snapshot_cancel(work->op);
     }
@@ -317,6 +388,7 @@ static void close_work(void *context)
 {
     struct work *work = context;
     node_restore_fetch_cancel(&work->fetch);
+    node_recovery_fetch_close(work->point_fetch);
     vm_snapshot_abandon(work->op);
     vm_hold_release(work->hold);
 }
@@ -340,3 +412,4 @@ const struct node_task_kind node_snapshot_kinds[] = {
     [VM_SNAPSHOT_REMOVE] = KIND("snapshot-rm", VM_SNAPSHOT_REMOVE),
     [VM_SNAPSHOT_REVERT] = KIND("revert", VM_SNAPSHOT_REVERT)};
 const struct node_task_kind node_restore_into_kind = KIND("restore-into", VM_SNAPSHOT_REVERT);
+const struct node_task_kind node_restore_point_kind = KIND("restore-point", VM_SNAPSHOT_REVERT);

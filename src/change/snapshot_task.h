@@ -7,7 +7,8 @@
  *
  * A restore in place is a revert to a backup. It first fetches that into the VM's folder, while the
  * guest runs and its replica follows; after a crash that step begins anew. The fetched files are
- * deleted before the task ends.
+ * deleted before the task ends. Restoring a recovery point differs only in that step, which fetches
+ * the differences from the VM's disk, and therefore stops the guest.
  *
  * A failed revert stores its failure before the guest may run. If it were resumed, it would mistake
  * the snapshot that it took before reverting for the VM's present state. */
@@ -18,7 +19,7 @@
 
 /* One for each verb: take, remove and revert. Their context is the struct node_flows. */
 extern const struct node_task_kind node_snapshot_kinds[];
-extern const struct node_task_kind node_restore_into_kind;
+extern const struct node_task_kind node_restore_into_kind, node_restore_point_kind;
 
 enum { NODE_SNAPSHOT_TEXT = 192 };
 
@@ -30,6 +31,10 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
 
 struct node_task_step node_restore_into_first_step(const char *place, const char *backup,
                                                    uint32_t grace_seconds);
+
+struct node_task_step node_restore_point_first_step(const struct ppn_vm_info *vm, const char *point,
+                                                    const struct ppn_node_id *holder,
+                                                    uint32_t grace_seconds);
 
 /* A snapshot as the API shows it. NULL: out of memory. */
 json_t *node_snapshot_json(const struct vm_snapshot *snapshot);

@@ -6,6 +6,7 @@
 /* Each command is defined beside its code. */
 extern const struct cli_command cli_admin, cli_admins, cli_admit, cli_alerts, cli_authority,
     cli_backup, cli_backups, cli_change, cli_clone, cli_console, cli_copies, cli_cordon, cli_cp,
+    cli_recovery_points,
     cli_decrypt, cli_deny, cli_device, cli_devices, cli_doctor, cli_drain, cli_eject, cli_encrypt,
     cli_encryption, cli_enroll, cli_events, cli_exec, cli_explain, cli_export, cli_files,
     cli_history, cli_https, cli_image, cli_import, cli_invite, cli_invites, cli_joins, cli_journal,
@@ -49,7 +50,7 @@ const struct cli_section cli_sections[] = {
      COMMANDS(&cli_image, &cli_explain, &cli_clone, &cli_export, &cli_import)},
     {"Manage backups, snapshots and replicas", CLI_RARE,
      COMMANDS(&cli_backups, &cli_files, &cli_put_back, &cli_prove, &cli_usb, &cli_snapshots,
-              &cli_protect, &cli_copies, &cli_thaw)},
+              &cli_protect, &cli_copies, &cli_recovery_points, &cli_thaw)},
     {"Manage encryption", CLI_RARE,
      COMMANDS(&cli_encrypt, &cli_decrypt, &cli_unlock, &cli_sealing, &cli_state_key)},
     {"Manage people and access", CLI_RARE,

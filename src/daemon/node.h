@@ -21,6 +21,7 @@ struct node_serve;
 struct node {
     struct node_pool pool;
     struct node_flows flows;
+    struct node_snapshot_expiry *snapshot_expiry;
     struct node_host_facts *host_facts;
     struct node_autostart *autostart;
     struct node_power *power;

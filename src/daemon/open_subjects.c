@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "backup/schedule.h"
+#include "change/snapshot_expiry.h"
 #include "clone/clone.h"
 #include "daemon/api/action_table.h"
 #include "daemon/api/events.h"
@@ -88,6 +89,9 @@ static enum ppn_error open_moves_and_clones(struct node *node, struct ppn_failur
 static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
+    node->snapshot_expiry = node_snapshot_expiry_open(flows);
+    if (node->snapshot_expiry == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_replicas_open(flows, &flows->replicas, failure);
 }
 
@@ -275,6 +279,8 @@ void node_close_subjects(struct node *node)
     node->flows.moves = NULL;
     node_takeovers_close(node->flows.takeovers);
     node->flows.takeovers = NULL;
+    node_snapshot_expiry_close(node->snapshot_expiry);
+    node->snapshot_expiry = NULL;
     node_replicas_close(node->flows.replicas);
     node->flows.replicas = NULL;
 }

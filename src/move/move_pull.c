@@ -11,6 +11,7 @@
 #include "node/transfer/transfer.h"
 #include "replica/replicas.h"
 #include "vm/replica/vm_replica_move.h"
+#include "vm/replica/vm_replica_recovery.h"
 
 enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
 
@@ -158,6 +159,16 @@ static void unpack(struct node_move_pull *pull)
     vm_arrival_unpack(pull->arrival, proceed, pull);
 }
 
+/* The pack has brought the VM's list of snapshots, which lacks the replica's recovery points. */
+static void keep_recovery_points(struct node_move_pull *pull)
+{
+    struct vm_replica *replica = pull->on_replica ? replica_of(pull) : NULL;
+    if (replica != NULL && vm_replica_recovery_points(replica)->count > 0)
+        vm_replica_share_recovery_points(replica, proceed, pull);
+    else
+        proceed(pull, NULL);
+}
+
 /* The key was fetched for the plan, but this machine may have lost power since. */
 static void await_key(struct node_move_pull *pull)
 {
@@ -226,14 +237,16 @@ void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last
                                            pull_layer, take_layer,  NULL};
     static node_move_stage *const all[] = {hang_up,        fetch_image, name_image,
                                            borrow_replica, pull_layer,  take_layer,
-                                           pull_pack,      unpack,      NULL};
+                                           pull_pack,      unpack,      keep_recovery_points,
+                                           NULL};
     begin(pull, layer, last ? all : one);
 }
 
 void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer)
 {
-    static node_move_stage *const stages[] = {hang_up, await_key,      check_source, pull_pack,
-                                              unpack,  expect_tunnels, start_qemu,   NULL};
+    static node_move_stage *const stages[] = {
+        hang_up,        await_key,  check_source, pull_pack, unpack, keep_recovery_points,
+        expect_tunnels, start_qemu, NULL};
     begin(pull, layer, stages);
 }
 

@@ -302,6 +302,8 @@ static void apply(struct node_held *held)
         .filled_bytes = held->received.filled_bytes,
         .has_disk = true,
         .has_pack = held->has_pack,
+        /* Like snapshots, the points would exceed the share of a source without `operate`. */
+        .keeps_recovery_point = node_member_operates(held->flows->pool, &held->source),
         .admit = admit};
     if (!has_point(held)) {
         node_replica_log_step(held->name, "apply", is_usual(held));
@@ -372,9 +374,31 @@ enum ppn_error node_held_drop(struct node_held *held, const char *why, struct pp
     return PPN_OK;
 }
 
+/* A replica that PPN has replaced by itself stays until its recovery points expire. It goes at once
+ * if a person has removed or encrypted the VM, or wants no replica on this machine. */
+static bool stays_for_recovery(const struct node_held *held)
+{
+    const struct vm_record *record = vm_replica_status(replica_of(held)).record;
+    struct vm_recovery_points points = *vm_replica_recovery_points(replica_of(held));
+    struct node_vm vm;
+    (void)vm_recovery_points_expire(&points, os_clock_wall().unix_ms);
+    if (points.count == 0 || record == NULL ||
+        node_vm_by_id(held->flows->directory, &held->vm, &vm) != PPN_OK)
+        return false;
+
+    const struct ppn_vm_config *config = &vm.info.config;
+    return config->protection.copy != PPN_REPLICA_OFF && config->protection.replica_on[0] == '\0' &&
+           (node_rights(held->flows->pool) & PPN_RIGHT_RENTED) == 0 &&
+           memcmp(config->lock.key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) == 0;
+}
+
 static void drop(struct node_held *held)
 {
     struct ppn_failure failure;
+    if (stays_for_recovery(held)) {
+        proceed(held, &PPN_FAILURE(PPN_ERROR_BUSY, "the replica still has recovery points"));
+        return;
+    }
     enum ppn_error error = node_held_drop(held, "its owner needs it no more", &failure);
     proceed(held, error != PPN_OK ? &failure : NULL);
 }
@@ -473,6 +497,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
                                                    .core = &held->core};
     held->log =
         (struct node_held_log){.flows = flows, .store = store, .vm = *vm, .name = held->name};
+    node_held_recovery_init(&held->recovery, flows, store, vm);
     os_timer_init(&held->redial, flows->pool->loop, dial, held);
     os_closure_init(&held->settled, on_settled, held);
     replica_holder_init(&held->core, node_replica_seed(), now_ms);
@@ -483,6 +508,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 
 void node_held_free(struct node_held *held)
 {
+    node_held_recovery_stop(&held->recovery);
     node_held_log_stop(&held->log);
     node_held_snapshots_stop(&held->snapshots);
     node_pull_forget(held->pull);

@@ -7,6 +7,7 @@
 #include "base/vm.h"
 #include "replica/core/replica_holder.h"
 #include "replica/held_log.h"
+#include "replica/held_recovery.h"
 #include "replica/held_snapshots.h"
 #include "vm/stream/vm_stream_job.h"
 
@@ -45,6 +46,7 @@ struct node_held {
 
     struct node_held_snapshots snapshots;
     struct node_held_log log;
+    struct node_held_recovery recovery;
     struct vm_adoption *seeding; /* from the VM's old disk in the trash */
     bool seeded;                 /* that has been tried */
 

@@ -90,6 +90,12 @@ struct vm_replicas *node_replicas_store(const struct node_replicas *replicas)
     return replicas->holdings.store;
 }
 
+struct node_held *node_replicas_held(const struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm)
+{
+    return node_holdings_find(&replicas->holdings, vm);
+}
+
 static enum ppn_error no_replica(const struct node_replicas *replicas, struct ppn_failure *failure)
 {
     return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no whole copy of that VM",

@@ -50,6 +50,10 @@ bool node_replicas_find(const struct node_replicas *replicas, const struct ppn_r
 /* Returns the store with the replicas' files, for vm_replica_find. */
 struct vm_replicas *node_replicas_store(const struct node_replicas *replicas);
 
+/* For the routes of this subject. NULL: this node has no replica of the VM. */
+struct node_held *node_replicas_held(const struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm);
+
 /* Reserves a replica for a takeover: it takes no increment and is not dropped, until it is released
  * or the daemon restarts. `done` comes once, when no work on it is left; its data is then no older
  * than at the call. NOT_FOUND: no whole replica. BUSY: it is seized already. */

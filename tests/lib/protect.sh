@@ -31,7 +31,12 @@ copy_equals() { # FROM NAME HOLDER
     jq -e '.version == 2' "${held%/*}/state.json" >/dev/null && within 30 is_same_disk "$own" "$held"
 }
 write_disk() { qemu-io -f qcow2 -c "write -P $3 $4 $5" "$(vm_folder "$1" "$2")/disk.qcow2" >/dev/null; } # FROM NAME BYTE AT SIZE
-tags_of() { qemu-img info -U --output=json "$1" | jq -r '.snapshots[]?.name' | sort; } # FILE
+tags_of() { # FILE: without the recovery points of a replica
+    local tag
+    for tag in $(qemu-img info -U --output=json "$1" | jq -r '.snapshots[]?.name' | sort); do
+        [ -e "${1%/*}/recovery-${tag: -8}.sums" ] || echo "$tag"
+    done
+}
 snapshot_to_raw() { qemu-img convert -U -l "snapshot.name=$2" "$1" "$3"; } # FILE TAG OUTPUT
 # The VM's node says that the copy has all snapshots, and the copy's disk has these and no others.
 has_snapshots() { # FROM NAME HOLDER

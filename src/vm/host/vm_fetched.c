@@ -24,7 +24,7 @@ struct files {
 static void name_files(const struct vm_script *script, struct files *files)
 {
     const char *folder = script->directory;
-    (void)snprintf(files->overlay, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/changes.qcow2", folder);
+    (void)snprintf(files->overlay, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/" VM_FETCHED_CHANGES, folder);
     (void)snprintf(files->fetched, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/disk.qcow2", folder);
     (void)snprintf(files->disk, OS_PATH_MAX, "%s/disk.qcow2", folder);
 }

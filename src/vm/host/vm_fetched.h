@@ -13,6 +13,9 @@
 #include "vm/host/vm_hold.h"
 #include "vm/job/vm_script.h"
 
+/* The overlay. If the differences themselves were fetched, only the commit is needed. */
+#define VM_FETCHED_CHANGES "changes.qcow2"
+
 void vm_fetched_make_overlay(struct vm_script *script, uint64_t disk_bytes);
 void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold);
 /* NO_SPACE, before the disk changes, unless `reserve_bytes` stay free. */

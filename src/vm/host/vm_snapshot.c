@@ -216,13 +216,15 @@ static void make_overlay(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
     uint64_t bytes = op->plan.disk_bytes;
-    vm_fetched_make_overlay(script, bytes > op->file_bytes ? bytes : op->file_bytes);
+    if (!op->request.has_changes)
+        vm_fetched_make_overlay(script, bytes > op->file_bytes ? bytes : op->file_bytes);
 }
 
 static void compare(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
-    vm_fetched_compare(script, op->hold);
+    if (!op->request.has_changes)
+        vm_fetched_compare(script, op->hold);
 }
 
 static void commit(struct vm_script *script)

@@ -108,6 +108,9 @@ struct vm_checksums_config {
      * when that has `increment_bytes` of data. */
     const char *increment;
     uint64_t increment_bytes;
+    /* `list` is read instead of written, and its blocks go into `increment`. One that does not match
+     * the table counts as unreadable. It fails with NO_SPACE beyond `increment_bytes`. */
+    bool extract;
     /* Compare only the blocks that the top layer holds. If it holds part of a block, the layers
      * below must match the table there, or the block counts as unreadable. */
     bool top_only;

@@ -51,9 +51,11 @@ static enum ppn_error add_files(struct os_child_config *child,
                          VM_CHECKSUMS_FD_FIRST_LAYER + (int)i, failure);
     if (!error && config->table)
         error = add_file(child, config->table, O_RDONLY, VM_CHECKSUMS_FD_TABLE, failure);
-    if (!error && config->list)
+    if (!error && config->extract)
+        error = add_file(child, config->list, O_RDONLY, VM_CHECKSUMS_FD_LIST, failure);
+    if (!error && config->list && !config->extract)
         error = os_file_remove(config->list, failure);
-    if (!error && config->list)
+    if (!error && config->list && !config->extract)
         error = add_file(child, config->list, O_WRONLY | O_CREAT | O_EXCL, VM_CHECKSUMS_FD_LIST,
                          failure);
     if (!error && config->increment)
@@ -106,7 +108,8 @@ static void fill_request(const struct vm_checksums_config *config,
     for (uint32_t i = 0; i < config->layer_count; i++)
         request->formats[i] = config->layers[i].format;
     request->has_table = config->table != NULL;
-    request->has_list = config->list != NULL;
+    request->has_list = config->list != NULL && !config->extract;
+    request->extract = config->extract;
     request->has_data = config->data_fd > 0;
     request->top_only = config->top_only;
     request->incomplete = config->incomplete;

@@ -216,6 +216,39 @@ static void compare_all(void)
     }
 }
 
+static void extract(uint64_t block)
+{
+    struct vm_checksum expected = table_sum(block), found = read_sum(block, 0);
+    answer.listed++;
+    if (vm_checksum_matches(&found, &expected))
+        add_to_increment(block, vm_checksum_is_zero(&found));
+    else if (answer.unreadable++ == 0)
+        answer.first_block = block;
+
+    if (increment_bytes > request.increment_bytes)
+        check_written(ENOSPC);
+}
+
+/* The list may describe a disk that has grown since, so it may continue past the end of this one. */
+static void extract_all(void)
+{
+    uint64_t blocks = vm_checksums_blocks(answer.disk_bytes, request.block_bits), lowest = 0;
+    uint8_t bytes[VM_CHECKSUMS_ENTRY];
+    for (off_t at = 0;; at += VM_CHECKSUMS_ENTRY) {
+        ssize_t got = pread(VM_CHECKSUMS_FD_LIST, bytes, sizeof(bytes), at);
+        if (got == 0)
+            return;
+        if (got != VM_CHECKSUMS_ENTRY || vm_checksums_entry_decode(bytes).block < lowest)
+            finish(PPN_ERROR_INVALID, "the list of blocks is damaged");
+
+        uint64_t block = vm_checksums_entry_decode(bytes).block;
+        if (block >= blocks)
+            return;
+        extract(block);
+        lowest = block + 1;
+    }
+}
+
 static void confine(void)
 {
     if (request.background) {
@@ -244,7 +277,10 @@ int main(int argc, char **argv)
         check_written(answer.disk_bytes > VM_STREAM_DISK_MAX
                           ? EFBIG
                           : vm_stream_file_open(&increment, VM_CHECKSUMS_FD_INCREMENT, &empty));
-    compare_all();
+    if (request.extract)
+        extract_all();
+    else
+        compare_all();
     if (request.increment_bytes > 0)
         check_written(vm_stream_file_finish(&increment));
     if (list && fflush(list) != 0)

@@ -14,7 +14,7 @@ enum {
     VM_CHECKSUMS_FD_FIRST_LAYER
 };
 
-enum { VM_CHECKSUMS_PROTOCOL = 3 };
+enum { VM_CHECKSUMS_PROTOCOL = 4 };
 
 struct vm_checksums_request {
     uint32_t protocol, block_bits, layer_count;
@@ -23,6 +23,7 @@ struct vm_checksums_request {
     uint64_t first_block, increment_bytes;
     char snapshot[VM_CHECKSUMS_TAG];
     struct ppn_duration slice;
+    bool extract;
     struct ppn_hash base_hash;
 };
 

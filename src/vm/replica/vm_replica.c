@@ -13,6 +13,7 @@
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_log.h"
+#include "vm/replica/vm_replica_recovery.h"
 #include "vm/replica/vm_replica_shred.h"
 
 enum { FIRST_MAINTENANCE_MS = 100 };
@@ -204,6 +205,27 @@ void vm_replica_check(struct vm_replica *replica, vm_done_fn *done, void *contex
     ask(replica,
         &(struct vm_replica_request){
             .steps = vm_replica_checking, .urgent = true, .done = done, .context = context});
+}
+
+bool vm_replica_remove_recovery_point(struct vm_replica *replica, const struct ppn_request_id *id,
+                                      vm_done_fn *done, void *context)
+{
+    /* People can send any number of these, and the rest of the queue must stay free for PPN. */
+    if (replica->request_count > VM_REPLICA_STEPS_MAX / 4)
+        return false;
+
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_removing_recovery_point,
+                                              .recovery_point = *id,
+                                              .done = done,
+                                              .context = context});
+    return true;
+}
+
+void vm_replica_share_recovery_points(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_sharing_recovery_points,
+                                              .done = done,
+                                              .context = context});
 }
 
 void vm_replica_promote(struct vm_replica *replica, const struct vm_promotion *promotion,

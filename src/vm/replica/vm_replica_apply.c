@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/number.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_clock.h"
 #include "vm/replica/vm_replica_internal.h"
@@ -266,6 +268,14 @@ static void sync_files(struct vm_script *script)
     vm_replica_work(script, vm_replica_work_sync);
 }
 
+static bool needs_recovery_point(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct vm_replica_increment *increment = increment_of(script);
+    return increment->kind == VM_REPLICA_APPLY_RESYNC && increment->keeps_recovery_point &&
+           vm_replica_state(replica) == VM_REPLICA_GOOD && replica->hashed.listed > 0;
+}
+
 /* A commit that ran out of room would leave a replica that cannot start until there is more. */
 static void check_room(struct vm_script *script)
 {
@@ -273,16 +283,33 @@ static void check_room(struct vm_script *script)
     const struct os_space *space = &vm_replica_found(script)->space;
     uint64_t bytes = replica->hashed.top_bytes;
     uint64_t free_bytes = space->free_bytes;
+    /* A write copies a whole shared cluster, which is two blocks. A new point copies the table. */
+    if (needs_recovery_point(script) || replica->facts.points.count > 0)
+        bytes = ppn_min(2 * bytes, bytes + replica->used_bytes);
+    if (needs_recovery_point(script))
+        bytes += vm_checksums_offset(replica->used_bytes >> VM_REPLICA_BLOCK_BITS);
     /* The VM is about to run here, so its log may use the reserve. */
     if (vm_replica_found(script)->from_log)
         free_bytes += ppn_disk_reserve(space->total_bytes);
     uint64_t lacking_mib = ppn_disk_lacking_mib(space->total_bytes, free_bytes,
                                                 bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES);
-    if (bytes > 0 && lacking_mib > 0)
+    if (bytes > 0 && lacking_mib > 0 && replica->facts.points.count > 0)
+        vm_script_fail_with(
+            script, PPN_ADVISED(PPN_ERROR_NO_SPACE, PPN_NEXT(LIST_RECOVERY_POINTS, replica->facts.name),
+                                "the disk is too full; free %" PRIu64
+                                " MiB there, or review the recovery points: {next}",
+                                lacking_mib));
+    else if (bytes > 0 && lacking_mib > 0)
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
                        "the disk of the machine with the copy is too full for the VM's changes; "
                        "make %" PRIu64 " MiB of room there",
                        lacking_mib);
+}
+
+static void keep_old_state(struct vm_script *script)
+{
+    if (needs_recovery_point(script))
+        vm_replica_step_create_recovery_point(script);
 }
 
 static enum vm_journal journal_of(const struct vm_script *script)
@@ -320,6 +347,7 @@ static void open_journal(struct vm_script *script)
         facts->checksums_missing = increment_of(script)->defers_checksums;
         facts->has_snapshots = increment_of(script)->has_snapshots;
         facts->arriving = (struct vm_arriving_snapshot){0};
+        facts->points = (struct vm_recovery_points){0};
         replica->suspect = false;
     }
     replica->known = VM_REPLICA_GOOD;
@@ -343,5 +371,5 @@ vm_script_step *const vm_replica_applying[] = {
     vm_replica_step_look, check_fit,    finish_last,
     vm_replica_step_save, receive,      check_record,
     ask_caller,           inspect_disk, sync_files,
-    check_room,           open_journal, vm_replica_step_finish,
-    vm_replica_step_tidy, conclude,     NULL};
+    check_room,           keep_old_state, open_journal,
+    vm_replica_step_finish, vm_replica_step_tidy, conclude, NULL};

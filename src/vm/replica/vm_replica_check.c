@@ -278,8 +278,9 @@ static void save_time(struct vm_script *script)
     vm_replica_step_save(script);
 }
 
-vm_script_step *const vm_replica_maintaining[] = {vm_replica_step_look, retry_journal, scrub,
-                                                  save_time, NULL};
+vm_script_step *const vm_replica_maintaining[] = {
+    vm_replica_step_look, retry_journal, vm_replica_step_expire_recovery_points, scrub, save_time,
+    NULL};
 
 /* ---- for a resync ---- */
 

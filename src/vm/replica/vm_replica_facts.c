@@ -43,6 +43,42 @@ static const struct ppn_field rows[] = {
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
+#define POINT(member, key, type) PPN_FIELD(struct vm_recovery_point, member, key, type)
+
+static const struct ppn_field point_rows[] = {
+    {POINT(id, "id", BYTES), .flags = STORED},
+    {POINT(data_unix_ms, "data_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
+    {POINT(pack_hash, "pack_hash", BYTES), .flags = STORED},
+};
+static const struct ppn_fields point_fields = {point_rows,
+                                               sizeof(point_rows) / sizeof(point_rows[0])};
+
+static bool store_points(const struct vm_recovery_points *points, json_t *root)
+{
+    if (points->count == 0)
+        return true;
+
+    json_t *list = json_array();
+    bool whole = json_object_set_new(root, "recovery_points", list) == 0;
+    for (uint32_t i = 0; whole && i < points->count; i++) {
+        json_t *point = json_object();
+        whole = json_array_append_new(list, point) == 0 &&
+                vm_json_store(&point_fields, &points->all[i], point);
+    }
+    return whole;
+}
+
+static bool load_points(const json_t *root, struct vm_recovery_points *points)
+{
+    const json_t *list = json_object_get(root, "recovery_points");
+    for (; points->count < json_array_size(list); points->count++)
+        if (points->count == VM_RECOVERY_POINTS_MAX ||
+            vm_json_load(&point_fields, json_array_get(list, points->count),
+                         &points->all[points->count]))
+            return false;
+    return true;
+}
+
 /* Hashes all keys and values of the object. Returns false if memory is short. */
 static bool checksum(const json_t *root, char text[static CHECKSUM_TEXT])
 {
@@ -64,7 +100,8 @@ char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_rep
                        facts->has_snapshots || facts->journal == VM_JOURNAL_SNAPSHOTS;
     int version = has_new_key ? VM_REPLICA_FACTS_VERSION : 1;
     json_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
-    bool whole = root && vm_json_store(&fields, facts, root) && checksum(root, sum) &&
+    bool whole = root && vm_json_store(&fields, facts, root) &&
+                 store_points(&facts->points, root) && checksum(root, sum) &&
                  json_object_set_new(root, "checksum", json_string(sum)) == 0;
     char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
     json_decref(root);
@@ -80,7 +117,8 @@ static bool read_root(json_t *root, const struct ppn_request_id *id, struct vm_r
         return false;
     ppn_request_id_text(id, uuid);
     text = json_string_value(json_object_get(root, "id"));
-    return text && strcmp(text, uuid) == 0 && !vm_json_load(&fields, root, facts);
+    return text && strcmp(text, uuid) == 0 && !vm_json_load(&fields, root, facts) &&
+           load_points(root, &facts->points);
 }
 
 enum ppn_error vm_replica_facts_parse(struct ppn_slice text, const struct ppn_request_id *id,

@@ -3,6 +3,7 @@
 
 /* Reads and writes state.json, the stored state of a replica (docs/internals/replicas.md). Pure. */
 
+#include "vm/core/vm_recovery_point.h"
 #include "vm/replica/vm_replica_snapshots.h"
 
 /* Version 1, which 0.3.0 reads, is written whenever it can say everything. */
@@ -35,6 +36,7 @@ struct vm_replica_facts {
     bool promoting;          /* the VM's arrival on this machine was made from this replica */
     bool has_snapshots;      /* the disk may have some */
     struct vm_arriving_snapshot arriving;
+    struct vm_recovery_points points;
 };
 
 /* Returns the text of state.json, which the caller frees, or NULL if memory is short. */

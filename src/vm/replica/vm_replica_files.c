@@ -155,6 +155,7 @@ static enum ppn_error check_pack_hash(struct vm_work *work)
 enum ppn_error vm_replica_work_read_pack(struct vm_work *work)
 {
     bool next = job_of(work)->facts.journal != VM_JOURNAL_NONE &&
+                job_of(work)->facts.journal != VM_JOURNAL_SNAPSHOTS &&
                 os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
     enum ppn_error error = read_record(work, next ? VM_REPLICA_NEXT_PACK : VM_REPLICA_OWN_PACK);
     /* A flipped bit can make a record look as if a newer PPN wrote it, so the hash decides. */
@@ -309,6 +310,8 @@ static enum ppn_error set_plain_aside(struct vm_work *work)
             error = fail_file(work, names[i]);
     if (!error)
         error = vm_replica_forget_snapshots(work, folder.text);
+    if (!error)
+        vm_replica_sweep_recovery_files(work, folder.text);
     vm_shred_name(work->directory, aside.text);
     return !error && rename(folder.text, aside.text) != 0 ? fail_file(work, folder.text) : error;
 }
@@ -323,6 +326,8 @@ static enum ppn_error replace_disk(struct vm_work *work)
     if (is_same_file(old.text, own(work, VM_REPLICA_NEXT_DISK).text) && unlink(old.text) != 0)
         return fail_file(work, old.text);
     enum ppn_error error = set_plain_aside(work);
+    if (!error)
+        vm_replica_sweep_recovery_files(work, NULL);
     if (!error)
         error = vm_replica_forget_snapshots(work, NULL);
     if (!error)
@@ -400,6 +405,8 @@ enum ppn_error vm_replica_work_share(struct vm_work *work)
         error = give(work, "seed.img", pack.seed);
     if (!error)
         error = vm_replica_share_snapshots(work, job_of(work)->arrival_directory);
+    if (!error)
+        error = vm_replica_work_share_recovery_points(work);
     free(bytes);
     return error ? error : vm_replica_work_look(work);
 }

@@ -29,6 +29,7 @@ struct vm_replica_job {
     bool has_disk, has_pack, has_snapshots; /* what the increment brings */
     bool from_log;                          /* its file is log.qcow2, not in.qcow2 */
     struct vm_replica_snapshot_update update;
+    struct ppn_request_id recovery_point; /* the one that is being created */
 
     /* The results. */
     uint8_t stamp[8];
@@ -83,6 +84,13 @@ struct vm_snapshot_ids vm_replica_listed_snapshots(const char *directory);
 enum ppn_error vm_replica_forget_snapshots(struct vm_work *work, const char *aside);
 /* Gives the list and the firmware state of the snapshots to another folder. */
 enum ppn_error vm_replica_share_snapshots(struct vm_work *work, const char *to);
+
+/* Copies a sparse file within the folder, and syncs the copy. */
+enum ppn_error vm_replica_copy_file(struct vm_work *work, const char *source, const char *target);
+/* Deletes the files of recovery points that the facts do not list, or moves them into `aside`. */
+void vm_replica_sweep_recovery_files(struct vm_work *work, const char *aside);
+/* See vm_replica_share_recovery_points. */
+enum ppn_error vm_replica_work_share_recovery_points(struct vm_work *work);
 
 /* Links the disk and unpacks the pack into the arrival, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_share(struct vm_work *work);

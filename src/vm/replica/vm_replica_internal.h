@@ -14,6 +14,7 @@ struct vm_replica_request {
     struct vm_replica_increment increment;
     struct vm_promotion promotion;
     struct vm_replica_snapshot_update update;
+    struct ppn_request_id recovery_point; /* that it creates or removes */
     bool from_log;    /* it replays the write log */
     bool urgent;      /* it interrupts a scrub */
     vm_done_fn *done; /* NULL: the caller has gone */
@@ -160,6 +161,13 @@ void vm_replica_step_commit(struct vm_script *script);
 void vm_replica_step_info(struct vm_script *script);
 /* Reverts the disk to the snapshot with vm_replica_present_tag. */
 void vm_replica_step_revert(struct vm_script *script);
+/* Opens the journal in which the disk's snapshots may change. It still has to be saved. */
+void vm_replica_step_open_snapshot_journal(struct vm_script *script);
+/* In that journal: deletes the snapshots that nothing lists, and tells whether others remain. */
+void vm_replica_step_prune(struct vm_script *script);
+bool vm_replica_needs_snapshots(const struct vm_replica *replica);
+void vm_replica_step_create_recovery_point(struct vm_script *script);
+void vm_replica_step_expire_recovery_points(struct vm_script *script);
 /* The `undo` of every script. */
 extern vm_script_step *const vm_replica_undo[];
 
@@ -170,6 +178,8 @@ extern vm_script_step *const vm_replica_offering[], *const vm_replica_checking[]
                                                         *const vm_replica_maintaining[];
 extern vm_script_step *const vm_replica_promoting[], *const vm_replica_updating_snapshots[];
 extern vm_script_step *const vm_replica_replaying[];
+extern vm_script_step *const vm_replica_removing_recovery_point[];
+extern vm_script_step *const vm_replica_sharing_recovery_points[];
 /* Scans the write log if it or the point has changed, and deletes it if it is obsolete. */
 void vm_replica_log_review(struct vm_replica *replica);
 /* Ends the programs that use the write log. */

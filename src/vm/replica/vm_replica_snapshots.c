@@ -177,6 +177,9 @@ static bool is_needed(const struct vm_replica *replica, const char *tag)
     for (uint32_t i = 0; i < replica->snapshots.count; i++)
         if (strcmp(tag, vm_replica_tag(&replica->snapshots.all[i], false).text) == 0)
             return true;
+    for (uint32_t i = 0; i < replica->facts.points.count; i++)
+        if (strcmp(tag, vm_replica_tag(&replica->facts.points.all[i].id, false).text) == 0)
+            return true;
     return strcmp(tag, vm_replica_tag(&replica->arriving.temporary, true).text) == 0;
 }
 
@@ -193,7 +196,7 @@ static void delete_needless(struct vm_script *script)
     }
 }
 
-static void prune(struct vm_script *script)
+void vm_replica_step_prune(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_replica_step_info, delete_needless, NULL};
     vm_script_call(script, steps);
@@ -263,7 +266,7 @@ static void inspect_slice(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-static void open_journal(struct vm_script *script)
+void vm_replica_step_open_snapshot_journal(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     vm_replica_log_step(replica, "snapshot-journal");
@@ -276,16 +279,21 @@ static void change(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
         apply_slice, vm_replica_step_info, write_list, vm_replica_step_look,
-        choose_next, trust_table,          prune,      NULL};
+        choose_next, trust_table, vm_replica_step_prune, NULL};
     vm_script_attempt(script, steps);
+}
+
+bool vm_replica_needs_snapshots(const struct vm_replica *replica)
+{
+    return replica->snapshots.count > 0 || !is_zero(&replica->arriving.id) ||
+           replica->facts.points.count > 0;
 }
 
 static void note_outcome(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     replica->fresh_journal = !script->caught.code;
-    replica->facts.has_snapshots =
-        script->caught.code || replica->snapshots.count > 0 || !is_zero(&replica->arriving.id);
+    replica->facts.has_snapshots = script->caught.code || vm_replica_needs_snapshots(replica);
 }
 
 static void conclude(struct vm_script *script)
@@ -300,7 +308,7 @@ vm_script_step *const vm_replica_updating_snapshots[] = {vm_replica_step_look,
                                                          vm_replica_step_save,
                                                          vm_replica_step_tidy,
                                                          inspect_slice,
-                                                         open_journal,
+                                                         vm_replica_step_open_snapshot_journal,
                                                          vm_replica_step_save,
                                                          change,
                                                          note_outcome,

@@ -88,20 +88,21 @@ enum ppn_error vm_replica_work_list_snapshots(struct vm_work *work)
         if (snapshot && !vm_snapshots_by_name(&list, snapshot->name))
             list.all[list.count++] = *snapshot;
     }
+    vm_replica_sweep_recovery_files(work, NULL); /* their snapshots are pruned next */
     return vm_snapshots_write(work->directory, &list, &work->failure);
 }
 
-enum ppn_error vm_replica_work_copy_table(struct vm_work *work)
+enum ppn_error vm_replica_copy_file(struct vm_work *work, const char *source, const char *target)
 {
     uint8_t bytes[COPY_BYTES];
     struct os_sparse to = {.fd = -1};
     int from = -1, number = 0;
     enum ppn_error error =
-        os_file_open_beneath(work->directory, VM_REPLICA_TABLE, O_RDONLY, 0, &from, &work->failure);
+        os_file_open_beneath(work->directory, source, O_RDONLY, 0, &from, &work->failure);
     if (error)
         return error;
-    error = os_file_open_beneath(work->directory, VM_REPLICA_SNAPSHOT_TABLE,
-                                 O_WRONLY | O_CREAT | O_TRUNC, 0600, &to.fd, &work->failure);
+    error = os_file_open_beneath(work->directory, target, O_WRONLY | O_CREAT | O_TRUNC, 0600,
+                                 &to.fd, &work->failure);
     uint64_t size = (uint64_t)lseek(from, 0, SEEK_END);
     for (uint64_t at = 0; !error && !number && at < size;
          at = os_sparse_next_data(from, at + COPY_BYTES)) {
@@ -115,9 +116,13 @@ enum ppn_error vm_replica_work_copy_table(struct vm_work *work)
     if (error)
         return error;
     close(to.fd);
-    return number ? ppn_fail(&work->failure, os_errno(number), VM_REPLICA_SNAPSHOT_TABLE ": %s",
-                             strerror(number))
+    return number ? ppn_fail(&work->failure, os_errno(number), "%s: %s", target, strerror(number))
                   : PPN_OK;
+}
+
+enum ppn_error vm_replica_work_copy_table(struct vm_work *work)
+{
+    return vm_replica_copy_file(work, VM_REPLICA_TABLE, VM_REPLICA_SNAPSHOT_TABLE);
 }
 
 enum ppn_error vm_replica_work_merge_slice(struct vm_work *work)

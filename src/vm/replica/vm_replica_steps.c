@@ -69,6 +69,7 @@ void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job
     job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
     job->has_snapshots = replica->serving && replica->requests[0].increment.has_snapshots;
     job->from_log = replica->serving && replica->requests[0].from_log;
+    job->recovery_point = replica->requests[0].recovery_point;
 }
 
 void vm_replica_work(struct vm_script *script, enum ppn_error (*run)(struct vm_work *work))

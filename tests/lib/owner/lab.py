@@ -216,5 +216,6 @@ class Lab:
         ports = self.get("n1", "publish")["ports"]
         for name, vm in vms.items():
             vm["ports"] = sorted(port["port"] for port in ports if port["vm_id"] == vm["id"])
-            vm["snapshots"] = sorted(one["name"] for one in self.get("n1", f"snapshots {name}")["snapshots"])
+            vm["snapshots"] = sorted(one["name"] for one in self.get("n1", f"snapshots {name}")["snapshots"]
+                                     if not one["name"].startswith("recovery-"))
         return View(vms, [vm["name"] for vm in self.get("n1", "trash")["vms"]], os.listdir(self.files), self.backups)

@@ -184,6 +184,10 @@ Test(requests, images_the_trash_logins_and_restores)
     expect(API_POST, "/v1/vms/web/password", "{'password_hash':'$6$a:b'}", "invalid");
     expect(API_POST, "/v1/vms/web/password", "{}", "invalid");
     expect(API_POST, "/v1/restores", "{" ID ",'backup':'" HASH "'}", "{'backup':'" HASH "'}");
+    expect(API_POST, "/v1/vms/web/recovery-points/x/restore", "{" ID ",'node':'n2'}", "{'node':'n2'}");
+    expect(API_POST, "/v1/vms/web/recovery-points/x/restore", "{" ID "}", "invalid");
+    expect(API_POST, "/v1/copies/web/recovery-points/x", "{" ID ",'step':'open'}", "{'step':'open'}");
+    expect(API_POST, "/v1/copies/web/recovery-points/x", "{" ID ",'step':'write'}", "invalid");
     expect(API_POST, "/v1/restores", "{" ID ",'backup':'0123'}", "invalid");
     expect(API_POST, "/v1/vms/web/restore", "{" ID "}", "invalid");
 }

@@ -20,6 +20,7 @@ import { Details } from "./Details";
 import { Power } from "./Power";
 import { Room } from "./Room";
 import { Safety } from "./Safety";
+import { RecoveryPoints } from "./RecoveryPoints";
 import { Snapshots } from "./Snapshots";
 import { State } from "./State";
 import { UsbDevices } from "./UsbDevices";
@@ -61,6 +62,7 @@ function VmCards({ vm, first, closed }: { vm: Vm; first: string | undefined; clo
         <Safety vm={vm} />
         {!vm.app && vm.disk_usage && <Room vm={vm} />}
         {here && <Snapshots vm={vm} />}
+        {here && <RecoveryPoints vm={vm} />}
         {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
         <UsbDevices vm={vm} open={here && !closed} />
         <Details vm={vm} />

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A recovery point is the state that a replica had before a resync. A resync cannot tell a decayed
+ * block from a written one, so this state may be the last good copy of that block. This file decides
+ * which points are kept; vm/replica/vm_replica_recovery.h stores them. Pure. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+
+enum { VM_RECOVERY_POINTS_MAX = 8, VM_RECOVERY_POINT_S = 7 * 24 * 3600 };
+
+struct vm_recovery_point {
+    struct ppn_request_id id; /* its time is when the point was created */
+    int64_t data_unix_ms;     /* when the VM had this content */
+    struct ppn_hash pack_hash;
+};
+
+struct vm_recovery_points {
+    uint32_t count;
+    struct vm_recovery_point all[VM_RECOVERY_POINTS_MAX]; /* the oldest first */
+};
+
+/* "recovery-" and the end of the id. A point keeps its name when it becomes a snapshot of the VM. */
+struct vm_recovery_name {
+    char text[sizeof("recovery-01234567")];
+};
+struct vm_recovery_name vm_recovery_point_name(const struct ppn_request_id *id);
+int64_t vm_recovery_point_expiry_ms(const struct ppn_request_id *id);
+/* Whether a VM's snapshot was a recovery point, and has expired. */
+bool vm_recovery_snapshot_expired(const struct ppn_request_id *id, const char *name,
+                                  int64_t now_unix_ms);
+
+/* NULL: there is no point of that name. */
+const struct vm_recovery_point *vm_recovery_points_find(const struct vm_recovery_points *points,
+                                                        const char *name);
+/* A full list drops the point that is closest in time to its predecessor. It never drops the oldest,
+ * so a series of crashes cannot displace the state from before the first one. */
+void vm_recovery_points_add(struct vm_recovery_points *points,
+                            const struct vm_recovery_point *point);
+void vm_recovery_points_remove(struct vm_recovery_points *points, const char *name);
+/* Drops the expired points, and returns whether there were any. */
+bool vm_recovery_points_expire(struct vm_recovery_points *points, int64_t now_unix_ms);

@@ -1,0 +1,26 @@
+// tests/system/replica/recovery-page starts this. The VM "books" has just crashed, so it gets one recovery point.
+import assert from "node:assert/strict";
+import { button, confirm, look, ppn, visit } from "./lab";
+import { go } from "./steps";
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "books", exact: true }).first().click();
+  await button(page, /^Restore recovery-/).scrollIntoViewIfNeeded();
+  const [name = ""] = /recovery-\w+/.exec(await ppn("n1", "recovery-points", "books")) ?? [];
+
+  await here.step("a recovery point is restored", async () => {
+    await look(page, "recovery-points");
+    await button(page, `Restore ${name}`).click();
+    await confirm(page, "Restore");
+    await button(page, "Revert to before-restore-1").waitFor();
+  });
+
+  await here.step("and then removed", async () => {
+    await button(page, `Remove ${name}`).click();
+    await confirm(page, "Remove");
+    await button(page, `Remove ${name}`).waitFor({ state: "detached" });
+    assert.ok(!(await ppn("n1", "recovery-points", "books")).includes(name));
+  });
+});

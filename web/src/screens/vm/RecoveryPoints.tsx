@@ -1,0 +1,110 @@
+import { path, request } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { dateTime } from "../../lib/format";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, FormDialog, TaskProgress, toast } from "../../ui";
+import { useTask } from "../shared/hooks";
+import { Opens } from "../shared/Opens";
+import type { VmDialog } from "./Power";
+
+interface RecoveryPoint {
+  name: string;
+  node: string;
+  trusted: boolean;
+  data_unix_ms: number;
+  expires_unix_ms: number;
+}
+
+type PointDialog = VmDialog & { point: RecoveryPoint };
+
+function Restore({ vm, point, onClose }: PointDialog) {
+  const { task, run } = useTask();
+  const restore = async () => {
+    await run(path`/v1/vms/${vm.id}/recovery-points/${point.name}/restore`, { node: point.node, allow_rented: !point.trusted });
+    toast(`Restored ${vm.name}.`);
+  };
+  return (
+    <FormDialog
+      title={`Restore ${vm.name}`}
+      action={point.trusted ? "Restore" : `Trust ${point.node} and restore`}
+      onClose={onClose}
+      onSubmit={restore}
+    >
+      <p>
+        The disk will return to its state on {dateTime(point.data_unix_ms)}. The VM stays off while PPN compares the two disks, which can
+        take hours for a large disk.
+      </p>
+      <p>The current disk is saved as a new snapshot, so you can undo this or copy newer files from it.</p>
+      {!point.trusted && (
+        <p class="toned warn">Warning: {point.node} is rented or has limited permissions, and could have altered this recovery point.</p>
+      )}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+function Remove({ vm, point, onClose, onChange }: PointDialog & { onChange: () => void }) {
+  const remove = () => request("DELETE", path`/v1/copies/${vm.id}/recovery-points/${point.name}?node=${point.node}`).then(onChange);
+  return (
+    <FormDialog title="Remove the recovery point" action="Remove" danger onClose={onClose} onSubmit={remove}>
+      <p>
+        You will no longer be able to return to {dateTime(point.data_unix_ms)}. First check that the data in {vm.name} is intact.
+      </p>
+    </FormDialog>
+  );
+}
+
+/** Most VMs have no recovery points, so the card appears only when there are some. */
+export function RecoveryPoints({ vm }: { vm: Vm }) {
+  const { seen } = usePool();
+  const { operate, own } = useMay();
+  const { data, reload } = useGet<{ recovery_points: RecoveryPoint[] }>(path`/v1/vms/${vm.id}/recovery-points`, [
+    vm.node,
+    vm.copy_unix_ms,
+    seen.history,
+  ]);
+  const points = [...(data?.recovery_points ?? [])].sort((a, b) => b.data_unix_ms - a.data_unix_ms);
+  if (points.length === 0) return null;
+
+  return (
+    <Card title="Recovery points">
+      <p class="muted">After a crash, PPN keeps the replica’s earlier state for a week. Restore it only if you find damaged data.</p>
+      <ul class="rows">
+        {points.map((point) => (
+          <li key={`${point.name}@${point.node}`}>
+            <div>
+              <strong>{dateTime(point.data_unix_ms)}</strong>
+              <span class="hint">
+                Kept on {point.node} until {dateTime(point.expires_unix_ms)}
+              </span>
+            </div>
+            <div class="row">
+              {own && (
+                <Opens
+                  small
+                  disabled={Boolean(vm.task)}
+                  label={`Restore ${point.name}`}
+                  dialog={(close) => <Restore vm={vm} point={point} onClose={close} />}
+                >
+                  Restore
+                </Opens>
+              )}
+              {operate && (
+                <Opens
+                  small
+                  kind="quiet"
+                  icon="trash"
+                  disabled={Boolean(vm.task)}
+                  label={`Remove ${point.name}`}
+                  dialog={(close) => <Remove vm={vm} point={point} onClose={close} onChange={reload} />}
+                />
+              )}
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
