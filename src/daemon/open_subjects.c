@@ -24,7 +24,7 @@
 #include "monitor/alerts.h"
 #include "monitor/reports.h"
 #include "move/moves.h"
-#include "node/tasks/tasks.h"
+#include "node/tasks/task_history.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_origin.h"
 #include "replica/replica_link.h"
@@ -55,6 +55,17 @@ static bool is_replicated(void *context, struct node_task *task, bool first, jso
         node_task_advise(task, warning.advice, "%s", warning.text);
     node_replicas_warn(result, &warning);
     return true;
+}
+
+static void record_event(void *context, const char *action, const char *subject, const char *note)
+{
+    struct node *node = context;
+    struct history_entry entry = {.result = HISTORY_DONE};
+    history_text(entry.node, sizeof(entry.node), node->pool.name);
+    history_text(entry.action, sizeof(entry.action), action);
+    history_text(entry.subject, sizeof(entry.subject), subject);
+    history_text(entry.note, sizeof(entry.note), note);
+    node_history_write(node->flows.history, &entry, &node->pool.identity.id);
 }
 
 enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
@@ -226,6 +237,7 @@ static open_fn *const openers[] = {
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
 {
     node->flows.host = node_own_vms_host(node->flows.own_vms);
+    node_tasks_set_history(node->flows.tasks, record_event);
     for (size_t i = 0; openers[i] != NULL; i++) {
         enum ppn_error error = openers[i](node, failure);
         if (error != PPN_OK)

@@ -10,6 +10,7 @@
 #include "base/step.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
+#include "node/tasks/task_history.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
@@ -29,12 +30,27 @@ static struct vm_replica *replica_of(const struct node_held *held)
     return vm_replica_find(held->store, &held->vm);
 }
 
+static void record_repair(struct node_held *held, const struct vm_replica_status *status)
+{
+    bool damaged = status->state == VM_REPLICA_DAMAGED || status->state == VM_REPLICA_UNREADABLE;
+    if (damaged && held->damage[0] == '\0')
+        (void)ppn_text_copy(held->damage, sizeof(held->damage), status->problem);
+    if (status->state != VM_REPLICA_GOOD || status->busy || held->damage[0] == '\0')
+        return;
+
+    node_tasks_record(held->flows->tasks, "replica-repair", held->name,
+                      "repaired the replica on %s after finding that %s", held->flows->pool->name,
+                      held->damage);
+    held->damage[0] = '\0';
+}
+
 void node_held_refresh(struct node_held *held)
 {
     const struct vm_replica *replica = replica_of(held);
     struct vm_replica_status status = {.state = VM_REPLICA_EMPTY};
     if (replica != NULL)
         status = vm_replica_status(replica);
+    record_repair(held, &status);
     held->gone = replica == NULL;
     held->core.point = node_replica_point(&status.origin.point);
     held->core.whole = status.state == VM_REPLICA_GOOD;
@@ -384,6 +400,12 @@ static bool stays_for_recovery(const struct node_held *held)
     (void)vm_recovery_points_expire(&points, os_clock_wall().unix_ms);
     if (points.count == 0 || record == NULL ||
         node_vm_by_id(held->flows->directory, &held->vm, &vm) != PPN_OK)
+        return false;
+
+    /* A VM that is being removed stays in the list until its guest is off. */
+    const char *holder = vm.info.status.protection.replica_node;
+    if (vm.info.status.state == PPN_VM_STOPPING &&
+        (holder[0] == '\0' || strcmp(holder, held->flows->pool->name) == 0))
         return false;
 
     const struct ppn_vm_config *config = &vm.info.config;

@@ -4,6 +4,7 @@
 /* Shared by tasks.c, which stores tasks, task_steps.c, which runs them, and tasks_view.c, which
  * only reads them. */
 
+#include "node/tasks/task_history.h"
 #include "node/tasks/task_record.h"
 #include "node/tasks/tasks.h"
 #include "os/os_loop.h"
@@ -56,6 +57,7 @@ struct node_task {
 
 struct node_tasks {
     struct node_tasks_config config;
+    node_tasks_history_fn *write_history;
     struct node_task *first;
     int64_t sequence;
     uint32_t kind_count;
