@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "daemon/node.h"
+#include "failover/divergence.h"
 #include "failover/leases.h"
 #include "failover/takeover.h"
 #include "host/kvm.h"
@@ -67,6 +68,12 @@ static enum ppn_error take(void *context, const struct ppn_request_id *vm, uint6
     return node_takeover_start(node->flows.takeovers, vm, epoch, on_taken, context, failure);
 }
 
+static void on_diverged(void *context, const struct ppn_vm_info *info)
+{
+    const struct node *node = context;
+    node_divergence_confirm(&node->flows, info);
+}
+
 enum ppn_error node_open_leases(struct node *node, struct ppn_failure *failure)
 {
     struct node_leases_config config = {
@@ -76,7 +83,7 @@ enum ppn_error node_open_leases(struct node *node, struct ppn_failure *failure)
         .own_vms = node->flows.own_vms,
         .ownership = node->flows.ownership,
         .virtual_machine = host_is_virtual(""),
-        .hooks = {node, find_holder, is_moving, is_relayed, can_take, take}};
+        .hooks = {node, find_holder, is_moving, is_relayed, can_take, take, on_diverged}};
     return node_leases_open(&config, &node->flows.leases, failure);
 }
 

@@ -14,6 +14,7 @@ struct node_own_vms;
 struct node_ownership;
 struct node_peers;
 struct node_pool;
+struct ppn_vm_info;
 
 struct node_leases_hooks {
     void *context;
@@ -31,6 +32,8 @@ struct node_leases_hooks {
     /* Begins that takeover. Report a later failure with node_leases_not_taken. */
     enum ppn_error (*take)(void *context, const struct ppn_request_id *vm, uint64_t epoch,
                            struct ppn_failure *failure);
+    /* A VM that a person has thawed here was taken over, and is now in the trash. */
+    void (*diverged)(void *context, const struct ppn_vm_info *info);
 };
 
 struct node_leases_config {

@@ -14,11 +14,13 @@
 #include "encryption/keys/sealing.h"
 #include "failover/core/owner.h"
 #include "node/peers/peers.h"
+#include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
+#include "vm/host/vm_aside.h"
 #include "vm/host/vm_fence.h"
 
 enum { LOOK_MS = 1000, DOUBT_S = 8, DOUBT_AGAIN_S = 10 };
@@ -39,6 +41,7 @@ struct node_owned_vm {
     struct shown shown;
     struct lease logged;          /* the lease whose beginning was logged last */
     bool wants_log;               /* it has voters for a lease that names a log */
+    bool judged;                  /* its disk is superseded, and has its divergence */
     enum replica_sync_lease told; /* what the replicas have heard last */
 };
 
@@ -450,6 +453,28 @@ static void tell_replicas(struct node_owned_vm *vm)
     node_replicas_lease_changed(vm->owned->side->replicas, &vm->entry.vm);
 }
 
+/* See divergence.h. Returns whether the lease is still needed as evidence. */
+static bool judge_divergence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
+{
+    const struct node_leases_config *config = &vm->owned->side->config;
+    const struct ppn_ownership_record *record = node_owner_of(config->pool, &info->id);
+    bool taken = record != NULL && record->epoch > ppn_vm_epoch(&info->ownership) &&
+                 record->kind != PPN_OWNERSHIP_LOST && info->status.state != PPN_VM_DAMAGED;
+    if (!taken || info->status.state != PPN_VM_TRASHED) {
+        vm->judged = false;
+        return taken && !node_member_was(config->pool, &config->pool->identity.id, &record->node);
+    }
+
+    if (!vm->judged && info->ownership.standing == PPN_STANDING_SUPERSEDED) {
+        if (vm->core.row.forced)
+            config->hooks.diverged(config->hooks.context, info);
+        else if (info->config.protection.sync && !lease_owner_holds_flushes(&vm->core))
+            vm_host_set_divergence(host_of(vm->owned), &info->id, PPN_DIVERGENCE_POSSIBLE);
+    }
+    vm->judged = true;
+    return !vm_host_written(host_of(vm->owned), &info->id);
+}
+
 /* Returns false if nothing is left to do for this VM. */
 static bool step(struct node_owned_vm *vm, struct ppn_instant now)
 {
@@ -466,6 +491,8 @@ static bool step(struct node_owned_vm *vm, struct ppn_instant now)
         .later = node_lease_later(side, &core->row.lease),
         .holder_removed = !node_member_now(side->config.pool, &core->row.lease.holder, &holder)};
     bool unfenced = lease_owner_in_force(core) && vm->fence.failure.code != PPN_OK;
+    if (info != NULL && judge_divergence(vm, info) && facts.later == LEASE_LATER_STORED)
+        facts.later = LEASE_LATER_KNOWN;
     vm->wants_log = false;
     if (info != NULL && is_asked_for(info) && !unfenced)
         facts.wanted = choose_lease(vm, info, shown.note);

@@ -180,6 +180,14 @@ void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_
     }
 }
 
+void node_voters_pin(struct node_voters *voters, const struct ppn_request_id *vm, bool pinning)
+{
+    for (struct node_voter *lease = voters->first; lease != NULL; lease = lease->next) {
+        if (ppn_request_id_equal(&lease->entry.vm, vm))
+            lease->core.pinning = pinning;
+    }
+}
+
 const struct lease_voter *node_voters_find(const struct node_voters *voters,
                                            const struct ppn_request_id *vm,
                                            const struct ppn_node_id *owner)

@@ -138,6 +138,12 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
     return PPN_OK;
 }
 
+void node_leases_pin(struct node_leases *leases, const struct ppn_request_id *vm, bool pinning)
+{
+    if (leases != NULL)
+        node_voters_pin(&leases->voters, vm, pinning);
+}
+
 enum lease_verdict node_leases_verdict(const struct node_leases *leases,
                                        const struct ppn_request_id *vm,
                                        const struct ppn_node_id *owner,

@@ -39,6 +39,8 @@ bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context);
 enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;
 
+/* See `pinning` in struct lease_voter. `leases` may be NULL. */
+void node_leases_pin(struct node_leases *leases, const struct ppn_request_id *vm, bool pinning);
 /* Judges this node's replica of a VM, which came from that owner. */
 enum lease_verdict node_leases_verdict(const struct node_leases *leases,
                                        const struct ppn_request_id *vm,

@@ -8,6 +8,8 @@
 #include "base/advice_json.h"
 #include "base/arch.h"
 #include "encryption/keys/keys.h"
+#include "failover/divergence.h"
+#include "failover/leases.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_life.h"
 #include "failover/takeover_offer.h"
@@ -48,6 +50,7 @@ struct node_takeovers {
     const struct node_flows *flows;
     struct caller *callers;
     json_t *replay_failures; /* their texts, by the point of the replica */
+    struct node_divergence divergence;
 };
 
 struct takeover {
@@ -108,6 +111,7 @@ static void close_takeover(void *work)
         vm_arrival_detach(arrival);
     if (takeover->seized)
         node_replicas_release(takeover->flows->replicas, vm_of(takeover));
+    node_leases_pin(takeover->flows->leases, vm_of(takeover), false);
     node_ownership_forget(takeover->flows->ownership, takeover);
     node_life_probe_cancel(takeover->probe);
 }
@@ -329,6 +333,7 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
     struct ppn_advice advice = ppn_advice_unpack(&info->status.reason_advice);
     json_t *result = json_pack("{s:o, s:s, s:s}", "message", message, "node", pool->name, "state",
                                ppn_vm_state_name(state));
+    (void)json_object_set_new(result, "epoch", json_integer((json_int_t)info->ownership.epoch));
     end(takeover, NULL,
         node_takeover_verdict_copy(ppn_advice_add(result, &advice),
                                    node_task_state(takeover->task)));
@@ -423,6 +428,7 @@ static void on_checked(void *context, const struct ppn_failure *failure)
     struct takeover *takeover = context;
     struct ppn_failure damaged;
     if (failure == NULL) {
+        node_leases_pin(takeover->flows->leases, vm_of(takeover), by_person(&takeover->order));
         takeover->checked_at = os_clock_boottime();
         judge(takeover);
         go_with_verdict(takeover, OWN);
@@ -677,6 +683,7 @@ struct node_takeovers *node_takeovers_open(const struct node_flows *flows)
         return NULL;
     takeovers->flows = flows;
     takeovers->replay_failures = json_object();
+    node_divergence_open(&takeovers->divergence, flows);
     node_own_vms_add_describer(flows->own_vms, describe, takeovers);
     node_tasks_register(flows->tasks, &kind, takeovers);
     return takeovers;
@@ -687,6 +694,7 @@ void node_takeovers_close(struct node_takeovers *takeovers)
     if (takeovers == NULL)
         return;
     node_own_vms_remove_describer(takeovers->flows->own_vms, takeovers);
+    node_divergence_close(&takeovers->divergence);
     json_decref(takeovers->replay_failures);
     while (takeovers->callers != NULL) {
         struct caller *caller = takeovers->callers;

@@ -3,12 +3,16 @@
 
 #include <time.h>
 
+#include "base/json.h"
 #include "base/vm_sync.h"
 #include "failover/leases.h"
 #include "node/pool/pool.h"
+#include "node/vms/directory.h"
 #include "os/os_clock.h"
 #include "os/os_zone.h"
 #include "vm/replica/vm_replica_log.h"
+
+enum { WRITEBACK_MS = 60 * 1000 }; /* Linux writes a file to disk within this time */
 
 struct words {
     const char *code, *doubt;
@@ -26,6 +30,8 @@ static const struct words revoked = {"interrupted",
                                      "its machine was revoked, and may have gone on alone"};
 static const struct words misses_commits = {
     "encrypted-windows", "the write log of an encrypted Windows VM can miss what a database saves"};
+static const struct words misses_files = {"unflushed",
+                                          "the app kept new files in memory for a while"};
 static const struct words replay_failed = {NODE_TAKEOVER_REPLAY_FAILED,
                                            "its write log could not be replayed"};
 
@@ -40,6 +46,10 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
     struct lease_verdict_facts facts = {replica->epoch, without_log ? 0 : log.log, since};
     int64_t point_age_ms = os_clock_wall().unix_ms - vm_replica_status(files).origin.data_unix_ms;
     int64_t age_ms = without_log && point_age_ms > replica->age_ms ? point_age_ms : replica->age_ms;
+    struct ppn_vm_info listed;
+    bool unflushed = node_directory_listed(flows->directory, &replica->source, &replica->vm, &listed) &&
+                     ppn_sync_misses_files(&listed);
+    age_ms += unflushed ? WRITEBACK_MS : 0;
     return (struct node_takeover_verdict){
         .lease = log.pending
                      ? LEASE_UNCONFIRMED
@@ -48,23 +58,54 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
         .without_log = without_log,
         .log_unread = log.pending,
         .misses_commits = ppn_sync_misses_commits(&replica->record->config.demand),
+        .misses_files = unflushed,
+        .serves_files = strcmp(replica->record->config.demand.app.address, "smb") == 0,
         .revoked = !node_member_now(flows->pool, &replica->source, &source),
         .certain_unix_ms = replica->data_unix_ms - (age_ms - replica->age_ms),
         .age_ms = age_ms};
 }
 
-static json_t *note_json(const char *doubt, int64_t certain_unix_ms)
+struct local_time {
+    char text[sizeof("10000-01-01 00:00:00")];
+};
+
+static struct local_time local_time(int64_t unix_ms)
 {
-    char when[sizeof("10000-01-01 00:00:00")] = "";
-    time_t seconds = certain_unix_ms / 1000 + os_zone_offset_s(certain_unix_ms);
+    struct local_time when = {""};
+    time_t seconds = unix_ms / 1000 + os_zone_offset_s(unix_ms);
     struct tm local;
-    if (doubt == NULL)
-        return json_string("The replica was in sync, so nothing that the VM had saved was lost");
     if (gmtime_r(&seconds, &local) != NULL)
-        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
+        (void)strftime(when.text, sizeof(when.text), "%Y-%m-%d %H:%M:%S", &local);
+    return when;
+}
+
+/* No voter can rule out a thaw, so even a verdict without a doubt gives the last certain time. */
+static json_t *note_json(const char *doubt, const struct node_takeover_verdict *verdict)
+{
+    struct local_time when = local_time(verdict->certain_unix_ms);
+    if (doubt == NULL)
+        return json_sprintf("The replica was in sync, so nothing that the VM had saved was lost, "
+                            "unless someone thawed the VM after %s%s",
+                            when.text,
+                            verdict->serves_files
+                                ? ". A document saved in the last seconds may appear as a .tmp file"
+                                : "");
     return json_sprintf(
         "The copy has all that the VM saved before %s. Later writes may be missing, because %s",
-        when, doubt);
+        when.text, doubt);
+}
+
+json_t *node_takeover_verdict_diverged(const json_t *result, const char *old_node)
+{
+    json_t *corrected = json_deep_copy(result);
+    json_auto_t *note = json_sprintf(
+        "Correction: the VM kept running on %s without its replica, so the failover missed what it "
+        "saved there after %s",
+        old_node, local_time((int64_t)ppn_json_count(result, "certain_unix_ms")).text);
+
+    (void)json_object_update_new(corrected, json_pack("{sb ss sO sO}", "in_step", false, "verdict",
+                                                      "diverged", "note", note, "message", note));
+    return corrected;
 }
 
 json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict)
@@ -72,6 +113,8 @@ json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdi
     const struct words *words = verdict->log_unread ? &log_unread : &verdicts[verdict->lease];
     if (verdict->revoked && words->doubt == NULL)
         words = &revoked;
+    if (verdict->misses_files && words->doubt == NULL)
+        words = &misses_files;
     if (verdict->misses_commits)
         words = &misses_commits;
     if (verdict->without_log)
@@ -82,7 +125,7 @@ json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdi
     if (verdict->sync)
         (void)json_object_update_new(json,
                                      json_pack("{ss so}", "verdict", words->code, "note",
-                                               note_json(words->doubt, verdict->certain_unix_ms)));
+                                               note_json(words->doubt, verdict)));
     return json;
 }
 

@@ -16,6 +16,8 @@ struct node_takeover_verdict {
     bool log_unread;                 /* it is still being received, or scanned */
     bool revoked;                    /* its machine can no longer tell a voter of a thaw */
     bool misses_commits;             /* see ppn_sync_misses_commits */
+    bool misses_files;               /* see ppn_sync_misses_files */
+    bool serves_files;               /* its clients may not have flushed their last rename */
     int64_t certain_unix_ms, age_ms; /* the replica has all that was flushed before */
 };
 
@@ -27,5 +29,7 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
  * return it. `from` may come from any member, or from a release without these fields. */
 json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict);
 json_t *node_takeover_verdict_copy(json_t *json, const json_t *from);
+/* Returns a corrected copy of a takeover's result (divergence.h), or NULL if memory is short. */
+json_t *node_takeover_verdict_diverged(const json_t *result, const char *old_node);
 
 #define NODE_TAKEOVER_REPLAY_FAILED "replay-failed"

@@ -234,6 +234,8 @@ static bool judge_vm(void *context, const struct node_vm *vm)
     const struct node_flows *flows = s->flows;
     struct machine *machine = find_machine(s, &vm->node);
     enum ppn_vm_state state = vm->info.status.state;
+    if (machine != NULL && state == PPN_VM_TRASHED)
+        problem_judge_trashed(s->list, &machine->facts, &vm->info);
     if (machine == NULL || state == PPN_VM_TRASHED || state == PPN_VM_PREPARED)
         return true;
     struct problem_vm_name *name = &s->names[s->name_count++];

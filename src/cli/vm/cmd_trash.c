@@ -197,6 +197,12 @@ CLI_COMMAND(cli_rm, "rm", "VM... [--lost] [--yes]",
             .options = rm_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn rm web\n");
 
+/* Such a disk has changes that a failover missed, so it is deleted only by name. */
+static bool is_diverged(const json_t *vm)
+{
+    return strcmp(cli_text(vm, "divergence"), "confirmed") == 0;
+}
+
 static int list(struct cli *cli)
 {
     static const char *const heads[] = {"NAME",        "NODE", "IMAGE", ">DISK",
@@ -218,8 +224,11 @@ static int list(struct cli *cli)
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(vm, "node"));
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(vm, "image"));
         cli_cell(&table, CLI_PLAIN, "%s", disk);
-        cli_cell(&table, CLI_PLAIN, hours < 48 ? "%lldh" : "%lldd",
-                 hours < 48 ? hours : hours / 24);
+        if (is_diverged(vm))
+            cli_cell(&table, CLI_PLAIN, "%s", "never");
+        else
+            cli_cell(&table, CLI_PLAIN, hours < 48 ? "%lldh" : "%lldd",
+                     hours < 48 ? hours : hours / 24);
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(vm, "id"));
         cli_cell(&table, CLI_DIM, "%s", cli_text(vm, "reason"));
     }
@@ -328,6 +337,13 @@ static int empty(struct cli *cli, const struct said *said)
         {
             if (said->node != NULL && strcmp(cli_text(vm, "node"), said->node) != 0)
                 continue;
+            if (is_diverged(vm)) {
+                (void)fprintf(stderr,
+                              "Skipped %s, which has changes that a failover missed. To delete it, "
+                              "give its name.\n",
+                              cli_text(vm, "name"));
+                continue;
+            }
             int one = delete_one(cli, vm, said->yes);
             code = code == CLI_OK ? one : code;
         }

@@ -37,6 +37,7 @@
  *   the owner dies, sleeps, hangs or is cut off   The guest is frozen; the holder takes the VM.
  *   ... and returns before that                   A promise or ENDED thaws the guest.
  *   ... and returns later                         Nobody promises; the record trashes its disk.
+ *   ... and returns during a person's takeover    Both voters keep a lease that names a log.
  *   the owner's daemon stops, the guest is        The lease is ended first.
  *     stopped or moved, the machine shuts down
  *   a voter shuts down, or cannot do its part     It says so, and the lease is ended.
@@ -74,6 +75,7 @@ enum {
     LEASE_ABANDON_S = 24 * 3600,          /* a voter drops a lease after this much silence */
     LEASE_ABANDON_LOG_S = 30 * 24 * 3600, /* ... if it names a log, since a person may come late */
     LEASE_CHECK_S = 4, /* after this much silence the holder checks such a lease with the witness */
+    LEASE_PIN_S = 30,  /* a witness does not end the lease for this long after a binding CHECK */
     LEASE_ASLEEP_S = 10, /* a voter that makes no step for this long counts as having been off */
     LEASE_MESSAGES_MAX = 2
 };
@@ -117,7 +119,7 @@ struct lease_message {
     uint64_t run; /* identifies the run of the owner's daemon; answers repeat it and `asked` */
     struct ppn_instant asked; /* by the owner's clock */
     uint64_t ticket;          /* ARM repeats the ticket of the voter's last answer */
-    bool willing;             /* in answers: the sender can be a voter */
+    bool willing;             /* in answers: the sender can be a voter; in CHECK: it is binding */
     /* These two are sent only with a lease that names a log. */
     bool unable; /* in the holder's answers: it could not take the VM without a person */
     bool awake;  /* in CONFIRMED: as in struct lease_voter */

@@ -55,6 +55,7 @@ static void replace(struct lease_voter *voter, const struct lease *lease)
     voter->row = (struct lease_row){.lease = *lease};
     voter->disk.dirty = true;
     voter->retired.id = 0;
+    voter->pinned_until = (struct ppn_instant){0};
     forget_evidence(voter);
 }
 
@@ -74,6 +75,12 @@ static enum lease_kind on_retire(struct lease_voter *voter, bool mine)
     return lease_written(&voter->disk) ? LEASE_ENDED : LEASE_PROMISED;
 }
 
+static bool is_pinned(const struct lease_voter *voter, struct ppn_instant now)
+{
+    return voter->row.lease.write_log != 0 &&
+           (voter->pinning || ppn_before(now, voter->pinned_until));
+}
+
 static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant now,
                                    const struct lease_message *question,
                                    const struct lease_voter_facts *facts)
@@ -89,7 +96,7 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
     }
     promise(voter, now);
     if (question->kind == LEASE_RETIRE)
-        return on_retire(voter, mine);
+        return mine && is_pinned(voter, now) ? LEASE_PROMISED : on_retire(voter, mine);
     voter->awake |= fresh;
     voter->check_at = ppn_after(now, ppn_seconds(LEASE_CHECK_S));
     return lease_written(&voter->disk) ? LEASE_KEPT : LEASE_PROMISED;
@@ -120,13 +127,16 @@ static void on_claim(struct lease_voter *voter, struct ppn_instant now, const st
     voter->vote_due = voter->row.voted;
 }
 
-static void on_check(const struct lease_voter *voter, const struct lease_message *question,
-                     const struct lease_voter_facts *facts, struct lease_updates *updates)
+static void on_check(struct lease_voter *voter, struct ppn_instant now,
+                     const struct lease_message *question, const struct lease_voter_facts *facts,
+                     struct lease_updates *updates)
 {
     struct lease_message answer = *question;
     bool kept = lease_equal(&voter->row.lease, &question->lease) && facts->later == LEASE_NO_LATER;
     answer.kind = kept ? LEASE_CONFIRMED : LEASE_UNKNOWN;
     answer.awake = voter->awake;
+    if (kept && question->willing)
+        voter->pinned_until = ppn_after(now, ppn_seconds(LEASE_PIN_S));
     lease_send(updates, &question->lease.holder, &answer);
 }
 
@@ -179,7 +189,7 @@ void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
     } else if (by_holder && witness && message->kind == LEASE_CLAIM && !lease->manual) {
         on_claim(voter, now, lease, updates);
     } else if (by_holder && witness && message->kind == LEASE_CHECK) {
-        on_check(voter, message, facts, updates);
+        on_check(voter, now, message, facts, updates);
     } else if (holder && ppn_node_id_equal(from, &lease->witness)) {
         on_witness(voter, now, message, facts, updates);
     }
@@ -208,7 +218,8 @@ static void claim(struct lease_voter *voter, struct ppn_instant now, struct leas
 static void check(struct lease_voter *voter, struct ppn_instant now, struct lease_updates *updates)
 {
     const struct lease_message question = {
-        .kind = LEASE_CHECK, .lease = voter->row.lease, .run = voter->ticket, .asked = now};
+        .kind = LEASE_CHECK, .lease = voter->row.lease, .run = voter->ticket, .asked = now,
+        .willing = voter->pinning};
     if (question.lease.write_log == 0 || !ppn_due(voter->check_at, now))
         return;
     voter->check_at = ppn_after(now, ppn_ms(LEASE_CLAIM_MS / 2));

@@ -24,6 +24,10 @@ struct lease_voter {
         bool given, awake;
         struct ppn_instant asked;
     } confirmation; /* holder: the witness's last CONFIRMED */
+    /* The shell sets this on the holder while a person's takeover relies on the confirmation. Neither
+     * voter then ends the lease, so an owner that returns meanwhile cannot flush alone. */
+    bool pinning;
+    struct ppn_instant pinned_until; /* witness */
 };
 
 /* Facts about the lease in the message, or in the row if there is no message. */

@@ -38,6 +38,7 @@ enum alert_kind {
     ALERT_SYNC,
     ALERT_FEED, /* this and the next are about the pool */
     ALERT_RELEASE,
+    ALERT_DIVERGED,
     ALERT_KINDS
 };
 

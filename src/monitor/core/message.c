@@ -21,6 +21,8 @@ static const struct {
     [ALERT_DISK_FAILING] = {"disk-failing", {"a disk in ", " is failing", " was failing"}},
     [ALERT_DISK_FULL] = {"disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
     [ALERT_RESTARTED] = {"restarted", {"", " was restarted on another machine", ""}},
+    [ALERT_DIVERGED] = {"diverged",
+                        {"the failover of ", " missed some changes", " had missed some changes"}},
     [ALERT_REPLICA] = {"copy", {"the replica of ", " is too old", " was too old"}},
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},

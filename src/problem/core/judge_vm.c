@@ -328,6 +328,15 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     problem_note_judged(list, &t.subject, t.unknown);
 }
 
+void problem_judge_trashed(struct problem_list *list, const struct problem_node *node,
+                           const struct ppn_vm_info *info)
+{
+    struct problem_subject subject = problem_subject(&info->id, sizeof(info->id), info->config.name);
+    if (info->status.protection.divergence == PPN_DIVERGENCE_CONFIRMED)
+        PROBLEM_ADD(list, VM_DIVERGED, &subject, node->subject.name)->level =
+            ppn_vm_epoch(&info->ownership);
+}
+
 static int name_order(const void *left, const void *right)
 {
     const struct problem_vm_name *a = left, *b = right;

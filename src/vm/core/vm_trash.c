@@ -19,6 +19,7 @@ void vm_removed(struct vm *vm, struct vm_update *update)
     }
     vm->record.removing = false;
     vm->record.trash_hours = 0;
+    vm->record.status.protection.divergence = PPN_DIVERGENCE_NONE;
     vm->record.transit.sealed = false; /* ownership decides whether it may come back */
     vm_change(vm, PPN_VM_TRASHED, update);
     vm_add_update(update, VM_UPDATE_REMOVED);
@@ -36,6 +37,7 @@ enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *upd
         vm->record.ownership.assignment =
             (struct ppn_vm_assignment){0}; /* its owner signed the old name */
     }
+    vm->record.status.protection.divergence = PPN_DIVERGENCE_NONE;
     vm_set_reason(vm, NULL);
     vm_change(vm, PPN_VM_STOPPED, update);
     return PPN_OK;
@@ -55,6 +57,8 @@ enum ppn_error vm_purge(struct vm *vm, const char *reason, struct vm_update *upd
 void vm_trash_hour(struct vm *vm, struct vm_update *update)
 {
     if (vm->record.status.state != PPN_VM_TRASHED || vm->record.removing)
+        return;
+    if (vm->record.status.protection.divergence == PPN_DIVERGENCE_CONFIRMED)
         return;
     if (++vm->record.trash_hours >= vm->config.trash_hours)
         vm_removed(vm, update);

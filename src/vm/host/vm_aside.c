@@ -69,3 +69,21 @@ enum ppn_error vm_host_set_aside(struct vm_host *host, const struct ppn_request_
     vm_instance_continue(instance);
     return PPN_OK;
 }
+
+void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *id,
+                            enum ppn_divergence divergence)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    struct ppn_vm_status *status = instance != NULL ? &instance->vm.record.status : NULL;
+    if (status == NULL || instance->vm.record.removing ||
+        divergence <= status->protection.divergence)
+        return;
+
+    status->protection.divergence = divergence;
+    if (divergence == PPN_DIVERGENCE_CONFIRMED)
+        ppn_vm_explain(status, PPN_CAUSE(NONE),
+                       "it has changes that the failover missed, and is kept until you restore or "
+                       "delete it");
+    instance->pending |= 1u << VM_UPDATE_PERSIST | 1u << VM_UPDATE_PUBLISH;
+    vm_instance_continue(instance);
+}

@@ -17,3 +17,7 @@ void vm_aside_record(struct vm_record *record, const struct ppn_request_id *fold
 
 /* CONFLICT: the VM is not in the trash as superseded. BUSY: its record is being written. */
 enum ppn_error vm_host_set_aside(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
+
+/* Raises the divergence in the record of a VM in the trash. It never lowers it. */
+void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *id,
+                            enum ppn_divergence divergence);

@@ -1,4 +1,4 @@
-ppn_test(unit_node SOURCES assignment_test.c clocks_test.c domains_test.c encrypted_test.c filter_test.c guest_range_test.c history_test.c identity_test.c joins_test.c key_turns_test.c labels_test.c log_test.c ../admission/fixture.c names_test.c older_test.c options_test.c proof_test.c publication_test.c refusals_test.c relay_key_test.c share_test.c offer_test.c next_endpoint_test.c untrusted_advice_test.c vm_owner_test.c LINK ppn_node)
+ppn_test(unit_node SOURCES assignment_test.c clocks_test.c domains_test.c encrypted_test.c filter_test.c guest_range_test.c history_test.c identity_test.c joins_test.c key_turns_test.c labels_test.c log_test.c ../admission/fixture.c names_test.c older_test.c options_test.c proof_test.c publication_test.c refusals_test.c relay_key_test.c share_test.c offer_test.c next_endpoint_test.c untrusted_advice_test.c verdict_test.c vm_owner_test.c LINK ppn_node)
 ppn_test(unit_rejoin SOURCES rejoin_test.c ../store/store_faults.c LINK ppn_node TIMEOUT 300)
 ppn_test(unit_spawn_target SOURCES spawn_target_test.c LINK ppn_node)
 foreach(replaced vm_host_find vm_host_disown node_spawn_event node_spawn_core node_images_store

@@ -158,6 +158,37 @@ Test(lease, a_manual_lease_takes_nothing_and_still_counts_after_a_weekend)
     cr_assert_eq(ask(), LEASE_IN_STEP);
 }
 
+Test(lease, an_owner_that_returns_during_a_takeover_cannot_flush_alone)
+{
+    arm(true);
+    off[OWNER] = voters[HOLDER].pinning = true;
+    cr_assert_eq(ask(), LEASE_IN_STEP);
+
+    off[OWNER] = false;
+    owner_facts.wanted.id = 0;
+    pass(2 * LEASE_PIN_S);
+    cr_assert(lease_owner_holds_flushes(&owner));
+
+    voters[HOLDER].pinning = false;
+    pass(LEASE_RENEW_S + 1);
+    cr_assert_not(lease_owner_holds_flushes(&owner), "the takeover was given up");
+}
+
+Test(lease, a_holder_that_dies_during_a_takeover_binds_the_witness_only_for_a_while)
+{
+    arm(true);
+    off[OWNER] = voters[HOLDER].pinning = true;
+    cr_assert_eq(ask(), LEASE_IN_STEP);
+
+    off[HOLDER] = true;
+    off[OWNER] = false;
+    owner_facts.wanted.id = 0;
+    pass(LEASE_PIN_S - 1);
+    cr_assert(lease_owner_holds_flushes(&owner));
+    pass(LEASE_RENEW_S + 2);
+    cr_assert_not(lease_owner_holds_flushes(&owner));
+}
+
 Test(lease, an_old_answer_does_not_hide_that_the_witness_has_ended_the_lease)
 {
     arm(true);

@@ -346,6 +346,20 @@ Test(judge, only_a_takeover_in_step_has_lost_nothing)
     cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && strstr(condition.text, "was lost"));
 }
 
+Test(judge, a_diverged_disk_in_the_trash_raises_an_alert)
+{
+    struct ppn_vm_info old = info;
+    judge();
+    old.status.protection.divergence = PPN_DIVERGENCE_POSSIBLE;
+    problem_judge_trashed(&list, &node, &old);
+    cr_expect_eq(alert(ALERT_DIVERGED, true), ALERT_GOOD);
+
+    old.status.protection.divergence = PPN_DIVERGENCE_CONFIRMED;
+    problem_judge_trashed(&list, &node, &old);
+    cr_expect(RAISED("vm-diverged") && alert(ALERT_DIVERGED, true) == ALERT_BAD);
+    cr_expect_not_null(strstr(condition.text, "ppn trash restore web --node attic --name"));
+}
+
 Test(judge, a_usb_device_that_the_guest_lacks)
 {
     WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));

@@ -37,6 +37,19 @@ Test(vm, the_trash_says_why_it_is_there_if_nobody_here_asked)
     cr_expect_str_eq(vm.record.status.reason, "");
 }
 
+Test(vm, a_diverged_disk_stays_in_the_trash_until_a_person_decides)
+{
+    restore(PPN_VM_STOPPED, false, VM_DISK_KEPT);
+    step(VM_EVENT_RESTORED_DEAD);
+    step(VM_EVENT_REMOVE);
+    vm.record.status.protection.divergence = PPN_DIVERGENCE_CONFIRMED;
+    for (int hour = 0; hour < 30 * 24; hour++)
+        step(VM_EVENT_HOUR);
+
+    cr_assert_eq(step_text(VM_EVENT_RESTORE, NULL), PPN_OK);
+    cr_expect_eq(vm.record.status.protection.divergence, PPN_DIVERGENCE_NONE);
+}
+
 Test(vm, the_trash_is_emptied_by_hand_or_after_seven_days)
 {
     for (int by_hand = 0; by_hand < 2; by_hand++) {

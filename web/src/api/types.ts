@@ -177,6 +177,7 @@ export interface Vm {
   by_id_only?: boolean;
   restart?: "always" | "never";
   trash_hours?: number;
+  divergence?: "none" | "possible" | "confirmed";
   ready?: boolean;
   isolation?: string;
   created_unix_ms?: number;

@@ -33,6 +33,7 @@ function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
 }
 
 function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
+  const diverged = vm.divergence === "confirmed";
   const purge = (close: () => void) => (
     <FormDialog
       title={`Delete ${vm.name} permanently`}
@@ -42,6 +43,7 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
       onSubmit={() => request("DELETE", path`/v1/trash/${vm.id}?node=${vm.node}`).then(onChange)}
     >
       <p>The VM’s disk and snapshots on {vm.node} will be deleted. This cannot be undone. Backups are kept.</p>
+      {diverged && <p>This disk has changes that a failover missed. They exist nowhere else.</p>}
     </FormDialog>
   );
   return (
@@ -50,7 +52,7 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
         <strong>{vm.name}</strong>
         <span class="hint">
           On {vm.node}, {sizeText(vm)}
-          {vm.trash_hours !== undefined && `. Will be deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}
+          {vm.trash_hours !== undefined && !diverged && `. Will be deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}
         </span>
         {vm.reason && (
           <span class="hint">
