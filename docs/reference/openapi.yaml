@@ -4395,6 +4395,7 @@ components:
         firmware: { type: string, enum: [bios, uefi] }
         here: { type: boolean }
         nodes: { type: array, items: { type: string } }
+        damaged: { type: boolean, description: Present if the copy on this node is damaged }
         used_by: { type: integer }
         added_unix_ms: { type: integer }
     Row:

@@ -15,6 +15,8 @@ json_t *api_json_image(const struct api_image_view *image)
     add_text(&m, "format", image->format);
     add_text(&m, "firmware", ppn_firmware_name(image->firmware));
     add_bool(&m, "here", image->here);
+    if (image->damaged)
+        add_bool(&m, "damaged", true);
     json_t *nodes = json_array();
     for (uint32_t i = 0; i < image->node_count && nodes != NULL; i++) {
         if (json_array_append_new(nodes, json_string(image->nodes[i])) != 0)

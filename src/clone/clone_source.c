@@ -14,6 +14,7 @@
 #include "clone/clone_files.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_base_image.h"
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_snapshot.h"
 #include "vm/job/vm_img.h"
@@ -36,7 +37,8 @@ struct node_clone_source {
     struct vm_flatten *flat;
     struct vm_manifest *manifest;
     struct node_job *job;
-    struct os_timer watch, tidy;
+    struct os_timer watch, tidy, verify;
+    struct ppn_instant began;
     uint32_t tidy_tries;
     int output;
     char directory[OS_PATH_MAX];
@@ -49,6 +51,7 @@ static void stop_copying(struct node_clone_source *source)
     vm_flatten_close(source->flat);
     node_job_drop(source->job);
     os_timer_stop(&source->watch);
+    os_timer_stop(&source->verify);
     if (source->output >= 0)
         os_close_gently(source->output);
     source->img = NULL;
@@ -92,12 +95,29 @@ static void on_taken(void *context, const struct vm_snapshot *made,
     end(source, failure);
 }
 
-void node_clone_source_snapshot(struct node_clone_source *source)
+/* The copy includes the base image's data. The VM may start while that is being verified. */
+static void snapshot_when_verified(void *context)
 {
-    if (source->snapshot[0] != '\0')
+    struct node_clone_source *source = context;
+    struct ppn_failure failure;
+
+    enum ppn_error error = vm_base_image_require(source->flows->host, vm_hold_record(source->hold),
+                                                 source->began, &failure);
+    vm_hold_allow_start(source->hold, error == PPN_ERROR_BUSY);
+    if (error == PPN_ERROR_BUSY)
+        os_timer_after(&source->verify, ppn_ms(WATCH_MS));
+    else if (error != PPN_OK)
+        end(source, &failure);
+    else if (source->snapshot[0] != '\0')
         end(source, NULL);
     else
         run_verb(source, VM_SNAPSHOT_TAKE_TEMPORARY, on_taken);
+}
+
+void node_clone_source_snapshot(struct node_clone_source *source)
+{
+    source->began = os_now(source->flows->pool->loop);
+    snapshot_when_verified(source);
 }
 
 static void on_tidied(void *context, const struct vm_snapshot *made,
@@ -324,7 +344,7 @@ void node_clone_source_cancel(struct node_clone_source *source)
 {
     if (source->op != NULL)
         vm_snapshot_cancel(source->op);
-    else if (source->img != NULL || source->flat != NULL)
+    else if (source->img != NULL || source->flat != NULL || os_timer_armed(&source->verify))
         end(source, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
 }
 
@@ -342,6 +362,7 @@ enum ppn_error node_clone_source_open(const struct node_flows *flows, struct nod
     source->done = done;
     source->context = context;
     source->output = -1;
+    os_timer_init(&source->verify, flows->pool->loop, snapshot_when_verified, source);
     os_timer_init(&source->watch, flows->pool->loop, watch, source);
     os_timer_init(&source->tidy, flows->pool->loop, tidy, source);
     enum ppn_error error = vm_hold_take(flows->host, node_task_vm(task), "it is being copied", NULL,

@@ -41,6 +41,7 @@ static void add_vms(void *context, struct ppn_load *load)
         node_takeover_holds_orphan(&node->flows, &orphan);
     if (usage.vm_count > 0)
         node_lan_peers_update(&node->pool, vm_host_nic(node_own_vms_host(node->flows.own_vms)));
+    load->damaged_image = image_scrub_damaged(node_images_scrubber(node->flows.images));
     load->vm_count = usage.vm_count;
     load->vm_digest = node_own_vms_digest(node->flows.own_vms);
 }

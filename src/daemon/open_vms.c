@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/events.h"
+#include "daemon/api/history.h"
 #include "daemon/api/history_sync.h"
 #include "node/api/vm_view.h"
 #include "node/images/images.h"
@@ -36,12 +37,24 @@ static bool is_image_used(void *context, const struct ppn_hash *image)
     return vm_host_uses_image(node_own_vms_host(node->flows.own_vms), image);
 }
 
+static void on_image_repair(void *context, const char *image, bool repaired, const char *note)
+{
+    const struct node *node = context;
+    struct history_entry entry = {.action = "image-repair",
+                                  .result = repaired ? HISTORY_DONE : HISTORY_FAILED};
+
+    history_text(entry.node, sizeof(entry.node), node->pool.name);
+    history_text(entry.subject, sizeof(entry.subject), image);
+    history_text(entry.note, sizeof(entry.note), note);
+    node_history_write(node->flows.history, &entry, &node->pool.identity.id);
+}
+
 static enum ppn_error open_images(struct node *node, struct ppn_failure *failure)
 {
     struct node_images_config config = {.pool = &node->pool,
                                         .peers = node->flows.peers,
                                         .transfers = node->flows.transfers,
-                                        .hooks = {node, is_image_used}};
+                                        .hooks = {node, is_image_used, on_image_repair}};
     return node_images_open(&config, &node->flows.images, failure);
 }
 

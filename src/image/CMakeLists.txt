@@ -2,5 +2,5 @@ ppn_core(image_core SOURCES image_boot.c image_fetch.c image_format.c image_iso.
     image_qcow2_write.c LINK ppn_base)
 ppn_library(image
     SOURCES image_check.c image_import.c image_names.c image_probe.c image_save.c image_store.c image_table.c
-            image_writer.c
+            image_patch.c image_scan.c image_writer.c
     LINK ppn_image_core ppn_os ppn_os_sha256 ppn_base PkgConfig::SODIUM PkgConfig::JANSSON)

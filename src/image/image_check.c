@@ -135,13 +135,20 @@ static enum ppn_error find_firmware(struct image_check *check)
     return unread.code;
 }
 
+/* A file that the store has already is repaired and kept if possible, because VMs have it open. */
 static void place(struct image_check *check)
 {
-    char name[IMAGE_FILE_NAME_MAX], path[IMAGE_PATH_MAX + 1];
-    image_file_name(&check->hash, check->facts.format, name);
-    enum ppn_error error = os_path_join(path, sizeof(path), check->directory, name);
-    PPN_ASSERT(error == PPN_OK);
-    if (fchmod(check->fd, 0440) < 0 || fsync(check->fd) < 0 || rename(check->path, path) < 0)
+    struct image_paths paths = image_paths_of(check->directory, &check->hash, check->facts.format);
+    enum image_patched patched =
+        image_patch_from(&paths, check->fd, check->facts.file_bytes, check->worker);
+
+    check->differed = patched != IMAGE_WAS_INTACT;
+    if (patched == IMAGE_PATCH_ABANDONED)
+        (void)ppn_fail(&check->failure, PPN_ERROR_IO, "the new copy could not be read back");
+    else if (patched != IMAGE_MUST_BE_REPLACED)
+        (void)!os_file_remove(check->path, NULL);
+    else if (fchmod(check->fd, 0440) < 0 || fsync(check->fd) < 0 ||
+             rename(check->path, paths.image) < 0)
         (void)file_failure(check);
     else
         (void)!os_directory_sync(check->directory, &check->failure);
@@ -198,15 +205,19 @@ static void mark_firmware(struct image_check *check)
 static void enter(struct image_check *check)
 {
     bool is_new = check->kind != IMAGE_CHECK_STORED;
+    bool was_here = image_store_by_hash(check->store, &check->hash) != NULL;
     if (is_new && image_table_add(check->store, &check->hash, &check->facts, check->name)) {
         (void)ppn_fail(&check->failure, PPN_ERROR_FULL, "this node has %d images already",
                        PPN_IMAGES_MAX);
         remove_unlisted(check);
         return;
     }
-    if (check->kind == IMAGE_CHECK_FETCHED)
+    if (check->kind == IMAGE_CHECK_FETCHED && !was_here)
         image_mark_for_vm(check->store, &check->hash);
     mark_firmware(check);
+    if (is_new && check->store->on_stored)
+        check->store->on_stored(check->store->on_stored_context, &check->hash,
+                                was_here && check->differed);
     (void)!image_save(check->store, NULL, &check->failure);
 }
 

@@ -3,6 +3,7 @@
 
 /* The internals of the image store, for its own files only. */
 
+#include "image/image_patch.h"
 #include "image/image_store.h"
 #include "os/os_loop.h"
 #include "os/os_worker.h"
@@ -26,6 +27,8 @@ struct image_store {
     struct os_timer sweep;
     bool closing;
     struct ppn_hash marked_last; /* see mark_next */
+    image_stored_fn *on_stored;
+    void *on_stored_context;
 };
 
 /* "SHA256.qcow2" or "SHA256.raw". */
@@ -41,8 +44,8 @@ void image_mark_firmware(struct image_store *store, const struct ppn_hash *hash,
 enum ppn_error image_names_load(struct image_store *store, struct ppn_failure *failure);
 /* The content and the path of names.json. The caller frees the text. NULL: out of memory. */
 char *image_names_text(const struct image_store *store, char path[static IMAGE_PATH_MAX + 1]);
-/* The table has changed. `removed` is the path of an image that left it, or NULL. */
-enum ppn_error image_save(struct image_store *store, const char *removed,
+/* The table has changed. `removed` has the paths of an image that left it, or is NULL. */
+enum ppn_error image_save(struct image_store *store, const struct image_paths *removed,
                           struct ppn_failure *failure);
 /* The function of save_soon. While the store closes, it saves at once. */
 void image_save_start(void *store);
@@ -80,6 +83,7 @@ struct image_check {
     struct image_facts facts;
     struct ppn_failure failure;
     bool hashed;     /* `hash` was computed as the file arrived */
+    bool differed;   /* the stored file was damaged, or there was none */
     bool classified; /* facts.firmware is what the disk shows */
 };
 

@@ -11,7 +11,7 @@
 
 struct removal {
     struct removal *next;
-    char path[IMAGE_PATH_MAX + 1];
+    struct image_paths paths;
 };
 
 struct waiter {
@@ -33,8 +33,10 @@ static void work(void *context)
 {
     struct image_save *save = context;
     struct ppn_failure unremoved = {0};
-    for (const struct removal *removal = save->removals; removal != NULL; removal = removal->next)
-        (void)!os_file_remove(removal->path, &unremoved);
+    for (const struct removal *removal = save->removals; removal != NULL; removal = removal->next) {
+        (void)!os_delete(removal->paths.folder, NULL);
+        (void)!os_file_remove(removal->paths.image, &unremoved);
+    }
     if (save->text == NULL)
         (void)ppn_fail(&save->failure, PPN_ERROR_NO_MEMORY, "out of memory");
     else if (os_file_replace(save->path, ppn_slice(save->text, strlen(save->text)), 0640,
@@ -87,7 +89,7 @@ void image_save_start(void *context)
     }
 }
 
-enum ppn_error image_save(struct image_store *store, const char *removed,
+enum ppn_error image_save(struct image_store *store, const struct image_paths *removed,
                           struct ppn_failure *failure)
 {
     if (store->unsaved == NULL)
@@ -101,7 +103,7 @@ enum ppn_error image_save(struct image_store *store, const char *removed,
     if (save == NULL || (removed != NULL && removal == NULL))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     if (removal != NULL) {
-        (void)ppn_text_copy(removal->path, sizeof(removal->path), removed);
+        removal->paths = *removed;
         removal->next = save->removals;
         save->removals = removal;
     }

@@ -12,40 +12,80 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "image/image_inside.h"
+#include "image/image_patch.h"
 #include "os/os_file.h"
 
 enum { SWEEP_PERIOD_S = 3600, WORKER_THREADS = 2 };
 
-/* A file with a final name was verified before it got that name. So only its header is read
- * here. */
-static void add_file(struct image_store *store, const char *file, const struct ppn_hash *hash)
+/* Reads only the header. Comparing the content with its hash takes long (image_scan.h). */
+static bool read_facts(const struct image_store *store, const struct ppn_hash *hash,
+                       enum image_format format, struct image_facts *facts)
 {
     struct ppn_failure failure = {0};
-    struct image_facts facts;
+    char file[IMAGE_FILE_NAME_MAX];
     struct stat status;
     int fd = -1;
-    if (os_file_open_beneath(store->directory, file, O_RDONLY, 0, &fd, &failure)) {
-        ppn_log(PPN_LOG_ERROR, "image-skipped", "%s", failure.text);
-        return;
-    }
+
+    image_file_name(hash, format, file);
     uint8_t *header = malloc(IMAGE_HEADER_MAX);
-    ssize_t size = header ? pread(fd, header, IMAGE_HEADER_MAX, 0) : -1;
-    bool ok = size >= 0 && fstat(fd, &status) == 0 && S_ISREG(status.st_mode);
-    close(fd);
-    char expected[IMAGE_FILE_NAME_MAX];
-    ok = ok && !image_inspect_stored(ppn_slice(header, (size_t)size), (uint64_t)status.st_size,
-                                     &facts, &failure);
+    bool ok = header && !os_file_open_beneath(store->directory, file, O_RDONLY, 0, &fd, &failure);
+    ssize_t size = ok ? pread(fd, header, IMAGE_HEADER_MAX, 0) : -1;
+    ok = size >= 0 && fstat(fd, &status) == 0 && S_ISREG(status.st_mode) &&
+         !image_inspect_stored(ppn_slice(header, (size_t)size), (uint64_t)status.st_size, facts,
+                               &failure) &&
+         facts->format == format;
+    os_close(&fd);
     free(header);
+
     if (!ok) {
-        ppn_log(PPN_LOG_ERROR, "image-skipped", "file=%s %s", file, failure.text);
-        return;
+        ppn_log(PPN_LOG_ERROR, "image-header", "file=%s %s", file, failure.text);
+        *facts = (struct image_facts){.format = format};
     }
-    image_file_name(hash, facts.format, expected);
-    if (strcmp(expected, file) != 0)
-        ppn_log(PPN_LOG_ERROR, "image-skipped", "file=%s its content is of another format", file);
-    else if (image_table_add(store, hash, &facts, ""))
+    return ok;
+}
+
+void image_store_set_damaged(struct image_store *store, const struct ppn_hash *hash, bool damaged)
+{
+    for (uint32_t i = 0; i < store->count; i++) {
+        struct image *image = &store->images[i];
+        enum ppn_firmware firmware = image->facts.firmware;
+        if (!ppn_hash_equal(&image->hash, hash))
+            continue;
+
+        if (!damaged)
+            image->bad_header = !read_facts(store, hash, image->facts.format, &image->facts);
+        image->facts.firmware = firmware;
+        image->damaged = damaged || image->bad_header;
+    }
+}
+
+/* An image with a bad header is listed too, so that it keeps its names and can be repaired. */
+static void add_file(struct image_store *store, const char *file, const struct ppn_hash *hash)
+{
+    struct image_facts facts = {.format = strstr(file, ".qcow2") ? IMAGE_QCOW2 : IMAGE_RAW};
+
+    if (image_table_add(store, hash, &facts, ""))
         ppn_log(PPN_LOG_ERROR, "image-skipped", "file=%s more than %d images", file,
                 PPN_IMAGES_MAX);
+    else
+        image_store_set_damaged(store, hash, false);
+}
+
+const struct image *image_store_intact(const struct image_store *store, const struct ppn_hash *hash)
+{
+    const struct image *image = image_store_by_hash(store, hash);
+    return image && !image->damaged ? image : NULL;
+}
+
+void image_store_watch(struct image_store *store, image_stored_fn *on_stored, void *context)
+{
+    store->on_stored = on_stored;
+    store->on_stored_context = context;
+}
+
+const char *image_store_directory(const struct image_store *store)
+{
+    return store->directory;
 }
 
 static void on_sweep(void *context)
@@ -71,7 +111,8 @@ static const struct image *next_unmarked(const struct image_store *store)
     const struct image *next = NULL;
     for (uint32_t i = 0; i < store->count; i++) {
         const struct image *image = &store->images[i];
-        if (!image->has_firmware && ppn_hash_compare(&image->hash, &store->marked_last) > 0 &&
+        if (!image->has_firmware && !image->bad_header &&
+            ppn_hash_compare(&image->hash, &store->marked_last) > 0 &&
             (!next || ppn_hash_compare(&image->hash, &next->hash) < 0))
             next = image;
     }
@@ -217,15 +258,14 @@ enum ppn_error image_store_remove(struct image_store *store, const struct ppn_ha
 {
     const struct image *image = image_store_by_hash(store, hash);
     struct ppn_hash gone = *hash;
-    char path[IMAGE_PATH_MAX + 1];
     if (!image)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such image on this node");
     if (in_use)
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "a VM's disk depends on this image; the image must stay while the VM "
                         "exists, even in the trash");
-    image_store_path(store, image, path);
-    enum ppn_error error = image_save(store, path, failure);
+    struct image_paths paths = image_paths_of(store->directory, hash, image->facts.format);
+    enum ppn_error error = image_save(store, &paths, failure);
     if (error)
         return error;
     uint32_t kept = 0;

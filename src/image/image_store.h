@@ -31,6 +31,8 @@ struct image {
     struct image_facts facts;
     bool for_vm;       /* fetched for a VM and never named; see image_store_tidy */
     bool has_firmware; /* false: facts.firmware is BIOS until the disk was looked at */
+    bool damaged;      /* it is neither sent to members nor used for new VMs */
+    bool bad_header;   /* so badly that QEMU must not open it; `facts` has only the format */
 };
 
 /* Makes STATE/images (0750), reads names.json and lists the files. A damaged names.json is set
@@ -53,6 +55,17 @@ const struct image *image_store_by_hash(const struct image_store *store,
 const struct image *image_store_list(const struct image_store *store, uint32_t *count);
 /* The file's path, IMAGE_PATH_MAX + 1 bytes. */
 void image_store_path(const struct image_store *store, const struct image *image, char *path);
+const char *image_store_directory(const struct image_store *store);
+
+/* Like image_store_by_hash, but NULL also for a damaged image. */
+const struct image *image_store_intact(const struct image_store *store,
+                                       const struct ppn_hash *hash);
+/* The store does not save this mark. Clearing it reads the image's header again. */
+void image_store_set_damaged(struct image_store *store, const struct ppn_hash *hash, bool damaged);
+/* Sets the one function that is called when an import or a fetch has stored an image. `repaired`:
+ * the store had a file of that image, which differed. NULL removes the function. */
+typedef void image_stored_fn(void *context, const struct ppn_hash *hash, bool repaired);
+void image_store_watch(struct image_store *store, image_stored_fn *on_stored, void *context);
 
 /* Adds a name to an image. If another image has that name, it loses it. */
 enum ppn_error image_store_name(struct image_store *store, const struct ppn_hash *hash,
@@ -104,7 +117,7 @@ enum ppn_error image_import_write(struct image_import *import, struct ppn_slice 
 /* True: write nothing more until `room` is called. */
 bool image_import_congested(struct image_import *import, void (*room)(void *), void *context);
 /* The loop calls `done` once; the handle is invalid after that. If the store has the image already,
- * it only adds the name. */
+ * it adds the name, and repairs the stored file if that differs. */
 void image_import_finish(struct image_import *import, image_done_fn *done, void *context);
 void image_import_cancel(struct image_import *import);
 

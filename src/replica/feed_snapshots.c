@@ -10,6 +10,7 @@
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_base_image.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_snapshot.h"
 #include "vm/increment/vm_checksums.h"
@@ -184,6 +185,8 @@ static enum ppn_error compare(struct node_feed_snapshots *snapshots,
     struct vm_image image = {0};
     if (!vm_standalone(record) && !vm_host_image(host, record, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
+    if (vm_base_image_require(host, record, VM_IMAGE_KNOWN_DAMAGE, failure) != PPN_OK)
+        return failure->code;
     vm_snapshot_tag(snapshot, tag);
     path_of(snapshots, VM_REPLICA_DISK, disk);
     path_of(snapshots, TABLE_FILE, table);

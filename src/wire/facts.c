@@ -34,7 +34,7 @@ enum {
                         2 * WIRE_SIZE_UINT + 3 + WIRE_SIZE_BOOL + 1 +
                         PPN_ENDPOINTS_MAX * CANDIDATE_SIZE + 3 + 3 + TAIL_SIZE,
     LOAD_SIZE_MAX = 1 + 1 + 3 * WIRE_SIZE_UINT + 3 * WIRE_SIZE_U32 + 1 + WIRE_SIZE_U8 +
-                    WIRE_SIZE_U32 + WIRE_SIZE_UINT + WIRE_SIZE_U16 + WIRE_SIZE_U32
+                    WIRE_SIZE_U32 + WIRE_SIZE_UINT + WIRE_SIZE_U16 + 2 * WIRE_SIZE_U32
 };
 
 _Static_assert(PROFILE_FIXED_MAX + WIRE_LABELS_BYTES_MAX <= WIRE_PROFILE_MAX,
@@ -200,7 +200,7 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
 
 static void load_fields(struct wire_codec *c, struct ppn_load *load)
 {
-    wire_message(c, FACTS_MAJOR, 13);
+    wire_message(c, FACTS_MAJOR, 14);
     wire_u64(c, &load->memory_available_bytes);
     wire_u64(c, &load->memory_reserved_bytes);
     wire_u64(c, &load->disk_free_bytes);
@@ -215,6 +215,8 @@ static void load_fields(struct wire_codec *c, struct ppn_load *load)
         wire_u16(c, &load->battery_minutes);
     if (wire_more(c))
         wire_u32(c, &load->lan_network);
+    if (wire_more(c))
+        wire_u32(c, &load->damaged_image);
     wire_end(c);
 }
 

@@ -121,7 +121,8 @@ static bool report_if_current(struct cli *cli, const char *name, const struct re
 {
     char wanted[RECEIPT_MAX], stored[RECEIPT_MAX] = "";
     json_t *image = make_receipt(cli, name, release, wanted);
-    bool current = image != NULL && pread(receipt_fd, stored, RECEIPT_MAX, 0) == RECEIPT_MAX &&
+    bool current = image != NULL && !cli_flag(image, "damaged") &&
+                   pread(receipt_fd, stored, RECEIPT_MAX, 0) == RECEIPT_MAX &&
                    memcmp(stored, wanted, RECEIPT_MAX) == 0;
     if (current && cli->json)
         cli_print_json(json_pack("{s:O}", "image", image));

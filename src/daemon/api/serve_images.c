@@ -14,7 +14,7 @@ enum { HOLDERS_MAX = 32, ROWS_MAX = 512 };
 struct row {
     struct node_image_found image;
     const char *format;
-    bool here;
+    bool here, damaged;
     uint32_t used_by;
     uint32_t holder_count;
     const char *holders[HOLDERS_MAX];
@@ -79,6 +79,7 @@ static void end(void *context)
                 .format = iso ? "iso" : row->format,
                 .firmware = row->image.firmware,
                 .here = row->here,
+                .damaged = row->damaged,
                 .nodes = row->holders,
                 .node_count = row->holder_count,
                 .used_by = row->used_by,
@@ -116,6 +117,7 @@ static void serve_images(const struct node_call *call)
             continue;
         struct row *row = &listing->rows[listing->count - 1];
         row->here = true;
+        row->damaged = images[i].damaged;
         row->format = image_format_name(images[i].facts.format);
         row->used_by = vm_host_uses_image(node_own_vms_host(flows->own_vms), &images[i].hash);
     }

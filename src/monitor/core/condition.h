@@ -39,6 +39,7 @@ enum alert_kind {
     ALERT_FEED, /* this and the next are about the pool */
     ALERT_RELEASE,
     ALERT_DIVERGED,
+    ALERT_IMAGE, /* about a node, like ALERT_AWAY */
     ALERT_KINDS
 };
 

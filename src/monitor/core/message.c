@@ -46,6 +46,7 @@ static const struct {
     [ALERT_SYNC] = {"sync", {"the replica of ", " is not in sync", " was not in sync"}},
     [ALERT_FEED] = {"feed", {"", " is not receiving releases", " was not receiving releases"}},
     [ALERT_RELEASE] = {"release", {"a release for ", " awaits approval", " awaited approval"}},
+    [ALERT_IMAGE] = {"image-damaged", {"an image on ", " is damaged", " was damaged"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
     [ALERT_DISK_WORN] = {"disk-worn", {"a disk in ", " is worn", " was worn"}}};

@@ -79,7 +79,7 @@ static void on_read(void *context, bool cancelled)
 static bool start_reading(struct node_chunk_server *server, struct request *request)
 {
     const struct wire_image_want *want = &request->want;
-    const struct image *image = image_store_by_hash(server->store, &want->hash);
+    const struct image *image = image_store_intact(server->store, &want->hash);
     if (image == NULL || want->offset >= image->facts.file_bytes ||
         (server->worker == NULL &&
          os_worker_open(server->loop, 1, &server->worker, NULL) != PPN_OK))

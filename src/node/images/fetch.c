@@ -218,7 +218,7 @@ static void start_round(struct node_fetch *fetch)
     struct ppn_failure failure = fetch->failure;
     uint64_t have_bytes = 0;
     bool waits = failure.code == PPN_ERROR_TIMEOUT;
-    if (image_store_by_hash(fetches->store, &fetch->hash) != NULL) {
+    if (image_store_intact(fetches->store, &fetch->hash) != NULL) {
         finish(fetch, NULL);
     } else if (waits && ppn_due(fetch->give_up_at, os_now(fetches->pool->loop))) {
         (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
@@ -238,6 +238,10 @@ static void start_round(struct node_fetch *fetch)
     } else if (waits) {
         os_timer_after(&fetch->timer, ppn_ms(ROUND_PAUSE_MS));
     } else {
+        if (failure.code == PPN_OK && image_store_by_hash(fetches->store, &fetch->hash) != NULL)
+            (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(ADD_IMAGE),
+                                "the image is damaged, and no reachable machine has an intact "
+                                "copy; add the same file again with {next}");
         if (failure.code == PPN_OK)
             (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(ADD_IMAGE),
                                 "no node that can be reached has this image; add it with: {next}");

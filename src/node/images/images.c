@@ -22,7 +22,13 @@ struct node_images {
     struct node_fetches fetches;
     struct node_chunk_server *chunks;
     struct node_image_pin *pins;
+    struct image_scrub *scrub;
 };
+
+struct image_scrub *node_images_scrubber(struct node_images *images)
+{
+    return images->scrub;
+}
 
 struct image_store *node_images_store(struct node_images *images)
 {
@@ -39,9 +45,10 @@ uint32_t node_images_tags(const struct node_images *images, struct ppn_image_tag
 {
     uint32_t count;
     const struct image *list = image_store_list(images->store, &count);
-    uint32_t taken = count < capacity ? count : capacity;
-    for (uint32_t i = 0; i < taken; i++)
-        memcpy(tags[i].bytes, list[i].hash.bytes, sizeof(tags[i].bytes));
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < count && taken < capacity; i++)
+        if (!list[i].damaged)
+            memcpy(tags[taken++].bytes, list[i].hash.bytes, PPN_IMAGE_TAG_SIZE);
     return taken;
 }
 
@@ -56,7 +63,7 @@ static void send_list(struct node_images *images, struct node_link *link, uint32
     uint32_t count, used = 0;
     const struct image *list = image_store_list(images->store, &count);
     for (uint32_t i = 0; i < count && used < PPN_IMAGES_MAX; i++) {
-        if (list[i].name[0] == '\0')
+        if (list[i].name[0] == '\0' || list[i].damaged)
             continue;
         struct wire_image_item *item = &items[used++];
         (void)ppn_text_copy(item->name, sizeof(item->name), list[i].name);
@@ -78,7 +85,7 @@ static void send_list(struct node_images *images, struct node_link *link, uint32
 static bool find_shared(void *context, const struct ppn_hash *key, char *path, size_t capacity)
 {
     const struct node_images *images = context;
-    const struct image *image = image_store_by_hash(images->store, key);
+    const struct image *image = image_store_intact(images->store, key);
     if (image == NULL || capacity <= IMAGE_PATH_MAX)
         return false;
     image_store_path(images->store, image, path);
@@ -212,6 +219,12 @@ void node_images_resolve(struct node_images *images, const char *name, node_imag
                          void *context)
 {
     const struct image *own = image_store_find(images->store, name);
+    if (own != NULL && own->bad_header) {
+        found(context, NULL,
+              PPN_ADVISED(PPN_ERROR_CONFLICT, PPN_NEXT(ADD_IMAGE),
+                          "the image is damaged; add the same file again with {next}"));
+        return;
+    }
     if (own != NULL) {
         struct node_image_found image = {.hash = own->hash,
                                          .file_bytes = own->facts.file_bytes,
@@ -257,7 +270,9 @@ enum ppn_error node_images_open(const struct node_images_config *config, struct 
                                             .transfers = config->transfers,
                                             .store = images->store};
     images->chunks = node_chunk_server_new(pool->loop, images->store);
-    if (images->chunks == NULL)
+    images->scrub =
+        image_scrub_open(&images->fetches, config->hooks.on_repair, config->hooks.context);
+    if (images->chunks == NULL || images->scrub == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     node_transfers_share(images->transfers, find_shared, images);
     return PPN_OK;
@@ -268,6 +283,8 @@ void node_images_close(struct node_images *images)
     if (images == NULL)
         return;
     node_transfers_share(images->transfers, NULL, NULL);
+    image_scrub_close(images->scrub);
+    images->scrub = NULL;
     node_fetches_close(&images->fetches);
     node_chunk_server_free(images->chunks);
     image_store_close(images->store);

@@ -8,6 +8,7 @@
 #include "base/vm.h"
 #include "image/image_store.h"
 #include "node/images/fetch.h"
+#include "node/images/image_scrub.h"
 #include "node/images/images_survey.h"
 
 struct node_pool;
@@ -19,6 +20,7 @@ struct node_images_hooks {
     void *context;
     /* Whether a VM of this node uses it as its base image. */
     bool (*is_used)(void *context, const struct ppn_hash *image);
+    image_scrub_event_fn *on_repair;
 };
 
 struct node_images_config {
@@ -32,6 +34,7 @@ enum ppn_error node_images_open(const struct node_images_config *config,
                                 struct node_images **images, struct ppn_failure *failure) PPN_CHECK;
 void node_images_close(struct node_images *images);
 struct image_store *node_images_store(struct node_images *images);
+struct image_scrub *node_images_scrubber(struct node_images *images);
 
 /* Files that are not tidied away while the others of the same VM still come (vm_files.h). */
 struct node_image_pin {

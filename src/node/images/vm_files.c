@@ -19,7 +19,7 @@ struct node_files_fetch {
 static bool lacks(struct node_images *images, const struct ppn_cd *file)
 {
     return !ppn_hash_is_zero(&file->hash) &&
-           image_store_by_hash(node_images_store(images), &file->hash) == NULL;
+           image_store_intact(node_images_store(images), &file->hash) == NULL;
 }
 
 bool node_files_lacking(struct node_images *images, const struct ppn_demand *demand)

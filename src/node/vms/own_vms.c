@@ -384,12 +384,19 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
     const struct node_own_vms *own = context;
     struct image_store *store = node_images_store(own->images);
     const struct image *image = image_store_by_hash(store, hash);
-    if (image == NULL)
+    if (image == NULL || image->bad_header)
         return false;
     image_store_path(store, image, out->path);
     out->format = image->facts.format;
     out->virtual_bytes = image->facts.virtual_bytes;
     return true;
+}
+
+static enum ppn_error require_image(void *context, const struct ppn_hash *hash,
+                                    struct ppn_instant since, struct ppn_failure *failure)
+{
+    const struct node_own_vms *own = context;
+    return image_scrub_require(node_images_scrubber(own->images), hash, since, failure);
 }
 
 static bool room(void *context, const struct vm_record *record, struct ppn_failure *why)
@@ -398,6 +405,15 @@ static bool room(void *context, const struct vm_record *record, struct ppn_failu
     if (vm_legacy_lacks_address(record) && own->pool->phase != NODE_MEMBER) {
         (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(STATUS),
                             "it gets its address when this machine has joined; see {next}");
+        return false;
+    }
+
+    /* The VM waits instead of failing, so that it starts as soon as the image is repaired. */
+    const struct image *image =
+        image_store_by_hash(node_images_store(own->images), &record->config.demand.image_hash);
+    if (image != NULL && image->bad_header && !vm_standalone(record)) {
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(STATUS),
+                            "its base image is damaged, and must be repaired first; see {next}");
         return false;
     }
     return own->hooks.room(own->hooks.context, record, why);
@@ -490,6 +506,7 @@ static const struct vm_host_hooks host_hooks = {
     .pool_key = pool_key,
     .unfit = unfit_for_keys,
     .image = find_image,
+    .require_image = require_image,
     .room = room,
     .may_run = may_run,
     .has_task = has_task,

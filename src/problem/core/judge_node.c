@@ -131,6 +131,19 @@ static void judge_disks(struct problem_list *list, const struct problem_node *no
         PROBLEM_ADD(list, DISK_PROMISED, &node->subject);
 }
 
+static void judge_images(struct problem_list *list, const struct problem_node *node)
+{
+    uint8_t prefix[sizeof(uint32_t)];
+    char hex[(2 * sizeof(prefix)) + 1];
+    struct ppn_writer writer = ppn_writer(prefix, sizeof(prefix));
+    if (node->liveness >= PROBLEM_DOWN || node->load == NULL || node->load->damaged_image == 0)
+        return;
+
+    ppn_write_u32(&writer, node->load->damaged_image);
+    ppn_hex(prefix, sizeof(prefix), hex);
+    PROBLEM_ADD(list, IMAGE_DAMAGED, &node->subject, hex);
+}
+
 static void judge_software(struct problem_list *list, const struct problem_pool *pool,
                            const struct problem_node *node)
 {
@@ -188,6 +201,8 @@ static uint32_t unknown_of(const struct problem_node *node)
         unknown |= PROBLEM_UNKNOWN(SILENT);
     if ((!up || node->load == NULL) && !is_out_of_power(node))
         unknown |= PROBLEM_UNKNOWN(MAINS);
+    if (!up || node->load == NULL)
+        unknown |= PROBLEM_UNKNOWN(IMAGE);
     if (!up && !node->away)
         unknown |= PROBLEM_UNKNOWN(AWAY);
     if (!up && node->disk_key.words == NULL)
@@ -226,6 +241,7 @@ void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
     judge_keys(list, node);
     judge_trust(list, pool, node);
     judge_disks(list, node);
+    judge_images(list, node);
     problem_judge_wear(list, &node->subject, &node->health, node->liveness == PROBLEM_UP);
     judge_software(list, pool, node);
     judge_zone(list, pool, node);

@@ -17,6 +17,7 @@
 #include "vm/disk/vm_luks_copy.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_base_image.h"
 #include "vm/host/vm_conversion_files.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
@@ -34,6 +35,7 @@ struct vm_conversion {
     const struct vm_conversion_hooks *hooks;
     void *context;
     struct vm_script script;
+    struct ppn_instant began;
     bool decided;
     struct vm_key key, old_key;
     struct ppn_vm_lock lock;
@@ -237,6 +239,22 @@ static struct vm_instance *need_instance(struct vm_script *script)
     return instance;
 }
 
+/* The encrypted disk includes the image's data, and can no longer be repaired from the image. */
+static void verify_image(struct vm_script *script)
+{
+    struct vm_conversion *conversion = script->owner;
+    struct ppn_failure failure;
+    if (conversion->began.ns == 0)
+        conversion->began = os_now(script->loop);
+
+    enum ppn_error error = vm_base_image_require(conversion->host, vm_hold_record(conversion->hold),
+                                                 conversion->began, &failure);
+    if (error == PPN_ERROR_BUSY)
+        look_again(script);
+    else if (error)
+        vm_script_abort(script, &failure);
+}
+
 static void announce_stopping(struct vm_script *script)
 {
     if (need_instance(script))
@@ -408,8 +426,8 @@ static void record_decision(struct vm_script *script)
 static void make_new_files(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        announce_stopping, stop_guest,          await_old_key,  begin_copy,      watch_copy,
-        announce_sealing,  encrypt_other_files, await_decision, record_decision, NULL};
+        verify_image,     announce_stopping,   stop_guest,     await_old_key,   begin_copy, watch_copy,
+        announce_sealing, encrypt_other_files, await_decision, record_decision, NULL};
     const struct vm_conversion *conversion = script->owner;
     if (!conversion->decided)
         vm_script_call(script, steps);

@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "base/step.h"
 #include "os/os_clock.h"
+#include "vm/host/vm_base_image.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
 
@@ -20,6 +21,7 @@ enum {
     /* Only costly sessions are limited, so short rounds never wait for other VMs' long ones. */
     WHOLE_DISKS_MAX = 2,
     OWN_QEMUS_MAX = 3,
+    SMALL_IMAGE_BYTES = 1 << 30,
     TRIES_MAX = 3 /* for one request, if QEMU ends or refuses */
 };
 
@@ -36,6 +38,7 @@ struct vm_increment_round {
     struct vm_increment_request request; /* `done` is NULL between requests; `vm` stays */
     uint64_t turn;
     struct ppn_instant free_at; /* since when other work has been in the way */
+    struct ppn_instant asked_at;
     uint32_t tries;
     bool gone, forgotten; /* its bitmaps must be removed; they have been removed */
     /* While a VM is off, an unchanged stamp of its disk file proves that it is still at `point`. */
@@ -414,6 +417,27 @@ static bool is_unchanged(const struct vm_increment_round *consumer,
     return strcmp(mark, consumer->pack_mark) == 0;
 }
 
+/* Verifies the base image before a round that sends data from it. Blocks that are larger than a
+ * cluster have such data around each change, but that does not justify reading a large image. */
+static enum ppn_error require_image(const struct vm_increment_round *consumer,
+                                    const struct vm_instance *instance, struct ppn_failure *failure)
+{
+    const struct vm_increment_request *request = &consumer->request;
+    const struct vm_record *record = &instance->vm.record;
+    bool sends_all = request->kind == VM_INCREMENT_DIFFERENCES ||
+                     request->kind == VM_INCREMENT_FLAT || (request->flat && reads_all(request));
+    bool sends_some = request->block_bytes > VM_INCREMENT_BLOCK_MIN;
+    if (!request->done || !(sends_all || sends_some) || is_unchanged(consumer, instance))
+        return PPN_OK;
+
+    bool verifies = sends_all || record->config.demand.image_bytes < SMALL_IMAGE_BYTES;
+    enum ppn_error error = vm_base_image_require(
+        instance->host, record, verifies ? consumer->asked_at : VM_IMAGE_KNOWN_DAMAGE, failure);
+    if (error == PPN_ERROR_BUSY)
+        os_timer_after(&consumer->increments->again, ppn_ms(LOOK_MS));
+    return error;
+}
+
 /* A reader can make its round last for ever. So each consumer may always have one round that reads a
  * whole disk: else the holder of two replicas could stop all first backups. */
 static bool has_capacity(const struct vm_increment_round *consumer,
@@ -446,7 +470,8 @@ static struct vm_increment_round *next_consumer(const struct vm_increments *incr
         if (!instance)
             return consumer;
         if ((!first || consumer->turn < first->turn) && !others_go_first(instance, consumer) &&
-            (has_capacity(consumer, instance) || is_unchanged(consumer, instance)))
+            (has_capacity(consumer, instance) || is_unchanged(consumer, instance)) &&
+            require_image(consumer, instance, NULL) != PPN_ERROR_BUSY)
             first = consumer;
     }
     return first;
@@ -461,6 +486,7 @@ static void serve(struct vm_increment_round *consumer)
                                 .taken_wall = os_clock_wall(),
                                 .disk_bytes = consumer->disk_bytes,
                                 .frozen = true};
+    struct ppn_failure damaged;
     look_soon(consumer->increments);
     if (!instance && consumer->request.done)
         answer(consumer, NULL, &removed);
@@ -468,6 +494,8 @@ static void serve(struct vm_increment_round *consumer)
         free_consumer(consumer->increments, consumer);
     else if (is_unchanged(consumer, instance))
         answer(consumer, &same, NULL);
+    else if (require_image(consumer, instance, &damaged) != PPN_OK)
+        answer(consumer, NULL, &damaged);
     else if (!consumer->request.done && !may_have_bitmaps(instance))
         consumer->forgotten = true;
     else
@@ -545,7 +573,7 @@ enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment
     consumer->request.checksums_path = consumer->checksums_path;
     consumer->request.block_bytes = block;
     consumer->turn = ++host->increments->turns;
-    consumer->free_at = os_now(host->loop);
+    consumer->asked_at = consumer->free_at = os_now(host->loop);
     consumer->tries = 0;
     consumer->gone = consumer->forgotten = false;
     look_soon(host->increments);

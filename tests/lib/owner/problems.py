@@ -12,6 +12,7 @@ ALERT_KINDS = {"node-not-alive": "silent", "disk-failing": "disk-failing", "disk
                "copy-damaged": "copy", "backup-failed": "backup", "proof-failed": "proof", "vm-locked": "locked",
                "away": "away", "disk-locked": "disk-locked", "upgrade-failed": "upgrade", "unsealed": "unsealed",
                "heat": "heat", "battery-worn": "battery-worn", "disk-worn": "disk-worn",
+               "image-damaged": "image-damaged",
                "vm-diverged": "diverged",
                "guest-disk-full": "guest-disk-full", "app-problem": "app-problem", "lan-unreachable": "lan-unreachable",
                "usb-missing": "usb", "app-down": "app", "update-failed": "update"}

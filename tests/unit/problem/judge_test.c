@@ -157,6 +157,15 @@ Test(judge, keys_and_trust)
     NOT_RAISED("looks-rented");
 }
 
+Test(judge, a_damaged_image)
+{
+    WITH(load.damaged_image = 0x0badcafe);
+    cr_expect(RAISED("image-damaged"));
+    WITH(node.liveness = PROBLEM_DOWN);
+    NOT_RAISED("image-damaged");
+    cr_expect_eq(alert(ALERT_IMAGE, false), ALERT_UNKNOWN);
+}
+
 Test(judge, disks_power_and_software_of_a_member)
 {
     WITH(node.health.full = node.health.failing = ALERT_BAD, load.disk_free_bytes = 0);

@@ -14,6 +14,8 @@ set_tests_properties(vm_boot PROPERTIES COST 100) # it takes long, so it starts 
 target_sources(unit_vm PRIVATE core_change_test.c)
 ppn_test(unit_vm_fields SOURCES fields_test.c LINK ppn_vm_shell ppn_wire)
 target_sources(unit_vm PRIVATE core_hold_test.c)
+ppn_test(unit_vm_disk_use SOURCES disk_use_test.c LINK ppn_vm_shell ppn_vm)
+target_link_options(unit_vm_disk_use PRIVATE LINKER:--wrap=vm_qmp_negotiated,--wrap=os_now)
 ppn_test(unit_vm_snapshots SOURCES qemu_test.c script_test.c snapshot_plan_test.c snapshots_test.c LINK ppn_vm_shell)
 # Beside ppn-confine.so, where it looks for it.
 set_target_properties(unit_vm_snapshots PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

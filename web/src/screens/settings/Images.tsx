@@ -34,6 +34,7 @@ function Row({ image, onChange }: { image: Image; onChange: () => void }) {
           {isIso(image) ? "Installer (ISO)" : "Disk"}, {bytes(image.size_bytes)}, on {list(image.nodes)}
         </span>
       </div>
+      {image.damaged === true && <strong>Damaged: add the same file again to repair it</strong>}
       {image.used_by > 0 && <span class="hint">Used by {count(image.used_by, "VM")}</span>}
       {useMay().operate && image.here && image.used_by === 0 && (
         <Opens small kind="quiet" icon="trash" label={`Remove ${name}`} dialog={remove} />

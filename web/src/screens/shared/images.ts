@@ -10,6 +10,7 @@ export interface Image {
   here: boolean;
   nodes: string[];
   used_by: number;
+  damaged?: boolean;
 }
 
 export const isIso = (image: Image | undefined): boolean => image?.format === "iso";
