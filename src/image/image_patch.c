@@ -103,8 +103,8 @@ enum ppn_error image_patch_block(const struct image_paths *paths, struct image_m
     int fd = open_for_writing(paths, medium);
     if (fd < 0)
         return os_fail(failure, "%s", paths->image);
-    bool written = pwrite(fd, good.data, good.size, (off_t)offset) == (ssize_t)good.size &&
-                   fdatasync(fd) == 0;
+    bool written =
+        pwrite(fd, good.data, good.size, (off_t)offset) == (ssize_t)good.size && fdatasync(fd) == 0;
     /* The cache may remember a failed read for a much larger range than this block. */
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     os_close(&fd);

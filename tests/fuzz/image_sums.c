@@ -5,9 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "fuzz.h"
 #include "image/image_scan.h"
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

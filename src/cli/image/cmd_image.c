@@ -78,9 +78,10 @@ static void join_nodes(const json_t *image, char text[static CLI_CELL_MAX + 1])
     text[0] = '\0';
     json_array_foreach(json_object_get(image, "nodes"), index, node)
     {
-        size += (size_t)snprintf(text + size, CLI_CELL_MAX + 1 - size, "%s%s%s", size > 0 ? " " : "",
-                                 json_string_value(node) != NULL ? json_string_value(node) : "?",
-                                 index == 0 && cli_flag(image, "damaged") ? " (damaged)" : "");
+        size +=
+            (size_t)snprintf(text + size, CLI_CELL_MAX + 1 - size, "%s%s%s", size > 0 ? " " : "",
+                             json_string_value(node) != NULL ? json_string_value(node) : "?",
+                             index == 0 && cli_flag(image, "damaged") ? " (damaged)" : "");
         if (size > CLI_CELL_MAX)
             break;
     }

@@ -76,7 +76,8 @@ static struct ppn_slice block_at(uint64_t offset)
 Test(scan, resumes_at_every_block)
 {
     for (uint32_t i = 1; i <= 2 * BLOCKS; i++)
-        cr_assert_eq(slice(1, ppn_slice(NULL, 0)), i % BLOCKS ? IMAGE_SCAN_MORE : IMAGE_SCAN_INTACT);
+        cr_assert_eq(slice(1, ppn_slice(NULL, 0)),
+                     i % BLOCKS ? IMAGE_SCAN_MORE : IMAGE_SCAN_INTACT);
 }
 
 Test(scan, locates_damage_accepts_only_the_true_block_and_keeps_the_old_one)
@@ -94,7 +95,8 @@ Test(scan, locates_damage_accepts_only_the_true_block_and_keeps_the_old_one)
         cr_assert_eq(scan.record.offset, start);
 
         for (size_t other = 0; other < SIZE; other += IMAGE_BLOCK)
-            cr_assert_eq(image_scan_accepts(&scan.record, expected, block_at(other)), other == start);
+            cr_assert_eq(image_scan_accepts(&scan.record, expected, block_at(other)),
+                         other == start);
         cr_assert_not(image_scan_accepts(&scan.record, expected, ppn_slice(good.data, 512)));
         cr_assert_eq(slice(BLOCKS, good), IMAGE_SCAN_INTACT);
 

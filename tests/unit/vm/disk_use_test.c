@@ -41,15 +41,16 @@ Test(disk_use, work_that_must_yield_is_told_so)
     for (enum vm_disk_use a = 0; a < VM_USES; a++)
         for (enum vm_disk_use b = 0; b < VM_USES; b++)
             if (verdict(a, b) == VM_DISK_YIELD)
-                cr_expect_eq(verdict(b, shown_as(a)), VM_DISK_WAIT, "uses %d and %d", (int)a, (int)b);
+                cr_expect_eq(verdict(b, shown_as(a)), VM_DISK_WAIT, "uses %d and %d", (int)a,
+                             (int)b);
 }
 
 /* These uses are present while they wait. In every set of them, one can proceed. */
 Test(disk_use, no_uses_wait_for_each_other)
 {
-    const vm_disk_uses waiters =
-        VM_USE(LAUNCH) | VM_USE(TASK) | VM_USE(MOVE) | VM_USE(GROWTH) | VM_USE(CLEANUP) |
-        VM_USE(LOG_ATTACH) | VM_USE(LOG_DETACH) | VM_USE(LOG_YIELD);
+    const vm_disk_uses waiters = VM_USE(LAUNCH) | VM_USE(TASK) | VM_USE(MOVE) | VM_USE(GROWTH) |
+                                 VM_USE(CLEANUP) | VM_USE(LOG_ATTACH) | VM_USE(LOG_DETACH) |
+                                 VM_USE(LOG_YIELD);
 
     for (vm_disk_uses set = waiters; set != 0; set = (set - 1) & waiters) {
         vm_disk_uses present = 0;
@@ -145,7 +146,8 @@ static enum vm_disk_use first_wrong_answer(void)
     bool prepared = vm->record.status.state == PPN_VM_PREPARED;
     bool layered = transit->overlays > 0 || transit->merging, moving = layered || transit->sealed;
     bool tracked = instance.tracking || (!instance.tidied && connected && !moving);
-    bool ends = runs && (vm->host_off || vm->killed || vm->guest_off || instance.exited || !connected);
+    bool ends =
+        runs && (vm->host_off || vm->killed || vm->guest_off || instance.exited || !connected);
     bool stops = runs && !vm->record.want_running;
     bool fixed = vm->hold[0] || moving || vm->record.encrypting;
     bool grows = !vm->disk_checked && !fixed && (!runs || (connected && !prepared));
@@ -153,20 +155,20 @@ static enum vm_disk_use first_wrong_answer(void)
                     ((instance.departing || transit->sealed) && !instance.catching_up) || grows ||
                     log_changes || sought || prepared || vm->record.encrypting || ends;
 
-    const bool waits[VM_USES] = {
-        [VM_USE_LAUNCH] = instance.tracking,
-        [VM_USE_TASK] = sought || tracked || ends || stops,
-        [VM_USE_SNAPSHOT] = moving,
-        [VM_USE_ENCRYPTION] = prepared || moving || vm->record.encrypting,
-        [VM_USE_MOVE] = sought || tracked,
-        [VM_USE_GROWTH] = fixed || sought || tracked,
-        [VM_USE_CLEANUP] = moving,
-        [VM_USE_ROUND] = no_round || stops,
-        [VM_USE_LAST_ROUND] = no_round,
-        [VM_USE_LOG] = moving || instance.catching_up,
-        [VM_USE_LOG_ATTACH] = tracked || vm->kept_off || moving || instance.catching_up || grows,
-        [VM_USE_LOG_DETACH] = tracked || vm->kept_off,
-        [VM_USE_LOG_YIELD] = tracked};
+    const bool waits[VM_USES] = {[VM_USE_LAUNCH] = instance.tracking,
+                                 [VM_USE_TASK] = sought || tracked || ends || stops,
+                                 [VM_USE_SNAPSHOT] = moving,
+                                 [VM_USE_ENCRYPTION] = prepared || moving || vm->record.encrypting,
+                                 [VM_USE_MOVE] = sought || tracked,
+                                 [VM_USE_GROWTH] = fixed || sought || tracked,
+                                 [VM_USE_CLEANUP] = moving,
+                                 [VM_USE_ROUND] = no_round || stops,
+                                 [VM_USE_LAST_ROUND] = no_round,
+                                 [VM_USE_LOG] = moving || instance.catching_up,
+                                 [VM_USE_LOG_ATTACH] = tracked || vm->kept_off || moving ||
+                                                       instance.catching_up || grows,
+                                 [VM_USE_LOG_DETACH] = tracked || vm->kept_off,
+                                 [VM_USE_LOG_YIELD] = tracked};
 
     vm_disk_uses present = vm_disk_present(&instance);
     for (enum vm_disk_use use = VM_USE_LAUNCH; use <= VM_USE_LOG_YIELD; use++)
