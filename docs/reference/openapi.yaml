@@ -884,6 +884,7 @@ paths:
         The failed machine may already have been revoked. Fails with `conflict` while any member can reach that machine,
         and with `busy` until it is certain that no member can. This node must have the `operate` permission and must
         not be rented. Repeating the request never fails a VM over twice.
+        As an exception, a machine that is on may fail over its VMs that have a damaged disk, and the plan has only those.
       requestBody:
         content:
           application/json:
@@ -938,6 +939,7 @@ paths:
                         replay_failure: { type: string, description: Why the replica's write log could not be replayed }
                         note: { type: string, description: A human-readable explanation of `verdict` }
                         start: { type: boolean }
+                        damaged: { type: boolean, description: "The VM's machine is on, and its disk there is damaged" }
                         unconfirmed_task: { type: string, description: "The ID of a task that may have started, although its node did not respond in time" }
                         task: { $ref: '#/components/schemas/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -1144,6 +1146,21 @@ paths:
           content:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/fence:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_fence
+      x-from: members
+      summary: Forces a VM with a damaged disk off, and keeps it off for two minutes
+      description: The replica's machine sends this request during a failover. Fails with `conflict` if the disk is not damaged, and with `busy` until the guest is off.
+      responses:
+        "200":
+          description: The guest is off
+          content:
+            application/json:
+              schema: { type: object, required: [schema, fenced], properties: { schema: { type: integer, enum: [1] }, fenced: { type: boolean } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/thaw:
     parameters:
@@ -1437,6 +1454,21 @@ paths:
           content:
             application/json:
               schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/start-anyway:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_start_anyway
+      x-from: members
+      summary: Starts a task that repairs a corrupt disk as far as possible, and starts the VM
+      description: Data that the damaged metadata described may be discarded. A running guest is shut down first. If the disk is not marked as corrupt, the task only starts the VM. The VM's node must support the `scrub` feature.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/restart:
     parameters:

@@ -5,6 +5,7 @@
 #include "node/api/vm_view.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/startup_wait.h"
+#include "vm/host/vm_check.h"
 
 /* A restart is a task, so the VM comes back also if the asker or the daemon does not stay.
  * A cancellation leaves it off. Asking for a stop or a start a second time changes nothing, so a
@@ -140,6 +141,11 @@ static const struct node_task_kind restart_kind = {.name = "restart",
 
 static void run_restart(const struct node_call *call)
 {
+    struct ppn_failure corrupt;
+    if (vm_check_mark(call->flows->host, &call->vm.info.id, &corrupt) != PPN_OK) {
+        api_reply_failure(call->request, &corrupt); /* it would not start again */
+        return;
+    }
     node_startup_wait_skip(call->flows->startup_wait, &call->vm.info.id);
     node_call_begin_task(call, &restart_kind, &(struct node_task_step){.row = STOP});
 }

@@ -116,6 +116,20 @@ const struct node_action node_action_takeover_order = {.no_vm = true,
                                                        .read = read_order,
                                                        .run = run_order};
 
+/* ---- at the machine whose disk is damaged ---- */
+
+static void run_fence(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    if (node_takeover_fence(call->flows->takeovers, &call->vm.info.id, &failure) == PPN_OK)
+        api_reply_json(call->request, json_pack("{sb}", "fenced", true));
+    else
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_takeover_fence = {.feature = PPN_FEATURE_SCRUB,
+                                                       .run = run_fence};
+
 /* ---- at the node that is asked ---- */
 
 struct arguments {
@@ -276,8 +290,12 @@ static void plan_when_heard(struct asking *asking)
     struct ppn_failure failure;
     if (asking->survey != NULL || asking->probe != NULL)
         return;
-    if (node_life_check(asking->heard.life, asking->dead_name, asking->heard.witness, &failure) ==
-            PPN_OK &&
+    const struct ppn_node_id *machine = &asking->params.dead;
+    asking->params.alive = node_member_was(asking->flows->pool, &asking->flows->pool->identity.id, machine) ||
+                           (asking->heard.life == NODE_LIFE_DAEMON &&
+                            node_takeover_has_damaged(asking->flows, machine));
+    if ((asking->params.alive || node_life_check(asking->heard.life, asking->dead_name,
+                                                 asking->heard.witness, &failure) == PPN_OK) &&
         node_takeover_plan(asking->flows, &asking->params, &asking->heard, &asking->rows,
                            &failure) == PPN_OK) {
         order_next(asking);
@@ -337,7 +355,8 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_node_
     enum ppn_error error = find_dead(call, dead, failure);
     if (error != PPN_OK)
         return error;
-    if (node_member_was(pool, &pool->identity.id, dead))
+    if (node_member_was(pool, &pool->identity.id, dead) &&
+        !node_takeover_has_damaged(call->flows, dead))
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, pool->name),
                              "%s is this machine. To bring its VMs to others: {next}", pool->name);
     if ((node_rights(pool) & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
@@ -384,7 +403,7 @@ static void run_takeover(const struct node_call *call)
     json_t *vms = json_incref(json_object_get(call->body, "vms"));
     *asking = (struct asking){.flows = call->flows,
                               .request = call->request,
-                              .params = {dead, asking->dead_name, vms, arguments->stopped},
+                              .params = {dead, asking->dead_name, vms, arguments->stopped, false},
                               .dry_run = arguments->dry_run,
                               .heard = {.offers = json_array(), .silent = json_array()},
                               .vms = vms};

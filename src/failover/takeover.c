@@ -10,6 +10,7 @@
 #include "encryption/keys/keys.h"
 #include "failover/divergence.h"
 #include "failover/leases.h"
+#include "failover/takeover_fence.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_life.h"
 #include "failover/takeover_offer.h"
@@ -30,6 +31,7 @@ enum {
     POLL_MS = 100,
     LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM's status says what it waits for */
     KEY_PATIENCE_S = 5,
+    FENCE_PATIENCE_S = 90,
     WITNESS_PATIENCE_S = LEASE_CHECK_S + 2
 };
 
@@ -49,6 +51,7 @@ struct caller {
 struct node_takeovers {
     const struct node_flows *flows;
     struct caller *callers;
+    struct node_fence *fences;
     json_t *replay_failures; /* their texts, by the point of the replica */
     struct node_divergence divergence;
 };
@@ -59,6 +62,7 @@ struct takeover {
     struct node_task *task;
     struct node_takeover_order order;
     struct node_life_probe *probe;
+    struct node_fence_request fence;
     struct ppn_instant accepted_at;
     struct ppn_instant checked_at; /* by CLOCK_BOOTTIME */
     struct node_takeover_verdict verdict;
@@ -114,6 +118,7 @@ static void close_takeover(void *work)
     node_leases_pin(takeover->flows->leases, vm_of(takeover), false);
     node_ownership_forget(takeover->flows->ownership, takeover);
     node_life_probe_cancel(takeover->probe);
+    node_fence_cancel(&takeover->fence);
 }
 
 static void end(const struct takeover *takeover, const struct ppn_failure *failure, json_t *result)
@@ -180,7 +185,7 @@ static enum ppn_error check_order(const struct node_flows *flows,
                              config->name);
     if (error == PPN_OK)
         error = node_sealed_check_key(flows, &record->vm, config, failure);
-    if (error != PPN_OK || !by_person(order))
+    if (error != PPN_OK || !by_person(order) || order->damaged)
         return error;
     return node_life_check(node_life_heard(pool, &order->dead),
                            node_member_name(pool, &order->dead, scratch), pool->name, failure);
@@ -409,12 +414,34 @@ static void on_probed(void *context, enum node_life life)
         write_record(takeover);
 }
 
+/* The guest may have written until now, so no earlier answer of the witness counts. */
+static void on_fenced(void *context, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    if (failure == NULL) {
+        takeover->checked_at = os_clock_boottime();
+        judge(takeover);
+        write_record(takeover);
+    } else if (failure->code == PPN_ERROR_BUSY &&
+               !node_task_waited(takeover->task, ppn_seconds(FENCE_PATIENCE_S))) {
+        node_task_repeat(takeover->task, ppn_ms(AGAIN_MS));
+    } else {
+        fail(takeover, failure);
+    }
+}
+
 /* The old machine is probed last, because checking the replica and storing the step take time. */
 static void own(void *work)
 {
     struct takeover *takeover = work;
     if (!by_person(&takeover->order)) {
         write_record(takeover);
+        return;
+    }
+    if (takeover->order.damaged) {
+        takeover->fence = (struct node_fence_request){.done = on_fenced, .context = takeover};
+        if (!node_fence_ask(&takeover->fence, takeover->flows, &takeover->order.dead, vm_of(takeover)))
+            fail(takeover, &no_memory);
         return;
     }
     takeover->probe =
@@ -428,7 +455,8 @@ static void on_checked(void *context, const struct ppn_failure *failure)
     struct takeover *takeover = context;
     struct ppn_failure damaged;
     if (failure == NULL) {
-        node_leases_pin(takeover->flows->leases, vm_of(takeover), by_person(&takeover->order));
+        node_leases_pin(takeover->flows->leases, vm_of(takeover),
+                        by_person(&takeover->order) && !takeover->order.damaged);
         takeover->checked_at = os_clock_boottime();
         judge(takeover);
         go_with_verdict(takeover, OWN);
@@ -676,6 +704,12 @@ enum ppn_error node_takeover_start(struct node_takeovers *takeovers,
     return error;
 }
 
+enum ppn_error node_takeover_fence(struct node_takeovers *takeovers, const struct ppn_request_id *vm,
+                                   struct ppn_failure *failure)
+{
+    return node_fence_set(&takeovers->fences, takeovers->flows, vm, failure);
+}
+
 struct node_takeovers *node_takeovers_open(const struct node_flows *flows)
 {
     struct node_takeovers *takeovers = calloc(1, sizeof(*takeovers));
@@ -696,6 +730,7 @@ void node_takeovers_close(struct node_takeovers *takeovers)
     node_own_vms_remove_describer(takeovers->flows->own_vms, takeovers);
     node_divergence_close(&takeovers->divergence);
     json_decref(takeovers->replay_failures);
+    node_fences_close(&takeovers->fences);
     while (takeovers->callers != NULL) {
         struct caller *caller = takeovers->callers;
         takeovers->callers = caller->next;

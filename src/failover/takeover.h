@@ -12,7 +12,8 @@
  *   2. The record is on this disk before the replica is touched. From then on the task only goes
  *      forward: it repeats what fails.
  *   3. A task that ended without its record never writes it.
- *   4. A person's takeover is recorded only while the old machine does not answer here.
+ *   4. A person's takeover is recorded only while the old machine does not answer here, or has
+ *      fenced the VM because its disk is damaged (takeover_fence.h).
  *   5. An encrypted VM never starts on a rented machine. It waits there, with empty CD drives, for
  *      the move that the plan names.
  *   6. The write log is replayed before the record. Only a person's takeover goes on without it,
@@ -57,6 +58,9 @@ enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
 /* Returns why the last replay of this replica's write log failed, or NULL if it did not. */
 const char *node_takeover_replay_failure(const struct node_takeovers *takeovers,
                                          const struct ppn_request_id *vm);
+/* Fences a VM of this node; see node_fence_set. */
+enum ppn_error node_takeover_fence(struct node_takeovers *takeovers, const struct ppn_request_id *vm,
+                                   struct ppn_failure *failure) PPN_CHECK;
 /* Returns a new id for a takeover task. */
 struct ppn_request_id node_takeover_new_id(void);
 

@@ -19,8 +19,9 @@ json_t *node_takeover_order_json(const struct node_takeover_order *order)
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_vm_grant_encode(&order->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
-    return json_pack("{s:o, s:o, s:b}", "grant", ppn_json_hex(bytes, ppn_written(&writer).size),
-                     "dead", ppn_json_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start);
+    return json_pack("{s:o, s:o, s:b, s:b}", "grant", ppn_json_hex(bytes, ppn_written(&writer).size),
+                     "dead", ppn_json_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start,
+                     "damaged", order->damaged);
 }
 
 bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order)
@@ -28,6 +29,7 @@ bool node_takeover_order_read(const json_t *object, struct node_takeover_order *
     uint8_t bytes[WIRE_VM_GRANT_MAX];
     size_t size = json_string_length(json_object_get(object, "grant")) / 2;
     order->start = json_is_true(json_object_get(object, "start"));
+    order->damaged = json_is_true(json_object_get(object, "damaged"));
     return size <= sizeof(bytes) && node_takeover_unhex(object, "grant", bytes, size) &&
            wire_vm_grant_decode(ppn_slice(bytes, size), &order->grant) == PPN_OK &&
            node_takeover_unhex(object, "dead", order->dead.bytes, PPN_ID_SIZE);

@@ -13,6 +13,7 @@ struct node_takeover_order {
     struct ppn_vm_grant grant;
     struct ppn_node_id dead; /* the machine that had the VM */
     bool start;
+    bool damaged; /* that machine is on, and must fence the VM (takeover_fence.h) */
 };
 
 /* NULL: out of memory. */

@@ -168,6 +168,47 @@ static bool resolve_names(void *context, const struct node_vm *vm)
     return true;
 }
 
+struct damage_search {
+    const struct ppn_node_id *machine;
+    const char *id; /* NULL: any VM */
+    bool found;
+};
+
+static bool find_damage(void *context, const struct node_vm *vm)
+{
+    struct damage_search *search = context;
+    char id[PPN_UUID_TEXT];
+    if (!ppn_is_damaged(&vm->info.status.damage) || vm->info.status.state == PPN_VM_TRASHED ||
+        !ppn_node_id_equal(&vm->node, search->machine))
+        return true;
+
+    ppn_request_id_text(&vm->info.id, id);
+    search->found |= search->id == NULL || strcmp(id, search->id) == 0;
+    return !search->found;
+}
+
+bool node_takeover_has_damaged(const struct node_flows *flows, const struct ppn_node_id *machine)
+{
+    struct damage_search search = {.machine = machine};
+    node_vm_each(flows->directory, find_damage, &search);
+    return search.found;
+}
+
+static void keep_damaged(const struct planning *planning)
+{
+    for (void *at = json_object_iter(planning->rows); at != NULL;) {
+        struct damage_search search = {&planning->params->dead, json_object_iter_key(at), false};
+        json_t *row = json_object_iter_value(at);
+        at = json_object_iter_next(planning->rows, at);
+
+        node_vm_each(planning->flows->directory, find_damage, &search);
+        if (search.found)
+            (void)json_object_set_new(row, "damaged", json_true());
+        else
+            (void)json_object_del(planning->rows, search.id);
+    }
+}
+
 /* Finds or adds the VM's row. Returns NULL if the request leaves the VM out. */
 static json_t *row_for(struct planning *planning, const char *id, const char *name,
                        const char **node)
@@ -236,6 +277,8 @@ static void explain_lack(json_t *row, const struct ppn_vm_info *info)
     } else if (status->backup_unix_ms != 0) {
         refuse(row, "only-backup", "it has no copy", PPN_NEXT(RESTORE, name),
                "it has a backup: {next}");
+    } else if (ppn_is_damaged(&info->status.damage)) {
+        refuse(row, "no-copy", "it has no copy", PPN_NEXT(STATUS), "see {next}");
     } else {
         refuse(row, "no-copy", "it has no copy", PPN_CAUSE(NONE),
                "%s runs again when its machine, or that machine's disk, is back", name);
@@ -542,6 +585,10 @@ static enum ppn_error check_requested(const struct planning *planning, const jso
         for (size_t k = 0; !found && k < json_array_size(rows); k++)
             found = names(word, ppn_json_text(json_array_get(rows, k), "id"),
                           ppn_json_text(json_array_get(rows, k), "name"), &node);
+        if (!found && planning->params->alive)
+            return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, planning->params->dead_name),
+                                 "%s is alive, so only its VMs with a damaged disk can fail over. "
+                                 "To move the others: {next}", planning->params->dead_name);
         if (!found)
             return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
                                  "%s has no VM %.*s, or it was taken over already; see {next}",
@@ -567,6 +614,8 @@ enum ppn_error node_takeover_plan(const struct node_flows *flows,
     for (size_t i = 0; i < json_array_size(survey->offers); i++)
         add_offer(&planning, json_array_get(survey->offers, i));
     node_vm_each(flows->directory, add_listed, &planning);
+    if (params->alive)
+        keep_damaged(&planning);
     *rows = planning.rows != NULL ? judge_all(&planning) : NULL;
     json_decref(planning.rows);
     enum ppn_error error = *rows != NULL ? check_requested(&planning, *rows, failure)
@@ -584,6 +633,7 @@ enum ppn_error node_takeover_sign(const struct node_flows *flows, const struct p
     struct ppn_vm_info info;
     *order = (struct node_takeover_order){.dead = *dead,
                                           .start = json_is_true(json_object_get(row, "start"))};
+    order->damaged = json_is_true(json_object_get(row, "damaged"));
     if (!node_takeover_offer_read(json_object_get(row, "offer"), &info, &source) ||
         !node_takeover_unhex(row, "node_id", holder.bytes, PPN_ID_SIZE))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

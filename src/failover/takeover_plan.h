@@ -20,7 +20,11 @@ struct node_takeover_params {
     const char *dead_name;
     const json_t *vms; /* each is "VM" or "VM@NODE"; NULL means all VMs */
     bool stopped;
+    bool alive; /* the machine is on, so the plan has only its VMs with a damaged disk */
 };
+
+/* Whether the machine lists a VM with a damaged disk. */
+bool node_takeover_has_damaged(const struct node_flows *flows, const struct ppn_node_id *machine);
 
 /* The collected reports of all members. */
 struct node_takeover_survey {

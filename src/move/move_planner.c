@@ -18,6 +18,7 @@
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
 #include "replica/replicas.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
 #include "vm/migrate/vm_listen.h"
@@ -439,6 +440,8 @@ static enum ppn_error read_vm(struct node_move_question *question, struct ppn_fa
 {
     const struct node_flows *flows = question->flows;
     struct vm_record *record = &question->record;
+    if (vm_check_mark(flows->host, &question->asked.params.vm, failure) != PPN_OK)
+        return PPN_ERROR_CORRUPT;
     enum ppn_error error =
         vm_departure_open(flows->host, &question->asked.params.vm, &question->departure, failure);
     if (error != PPN_OK)

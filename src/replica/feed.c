@@ -19,6 +19,7 @@
 #include "replica/replica_fit.h"
 #include "vm/core/vm.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_hold.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/stream/vm_stream_job.h"
@@ -636,7 +637,9 @@ static void pump(void *context)
     struct node_feed *feed = context;
     struct ppn_vm_info info = {.id = feed->vm};
     int64_t now_ms = node_replica_now_ms();
-    feed->sync.active = feed->active && !feed->removed;
+    bool sends = feed->active && !feed->removed &&
+                 vm_check_mark(feed->flows->host, &feed->vm, NULL) == PPN_OK;
+    feed->sync.active = sends;
     feed->sync.choosing = now_ms < feed->first_choice_ms;
     if (feed->active && (feed->removed || vm_host_find(feed->flows->host, &feed->vm, &info))) {
         if (!feed->removed)
@@ -652,7 +655,7 @@ static void pump(void *context)
     } else {
         node_feed_sync_step(&feed->sync, now_ms);
     }
-    node_feed_snapshots_pump(&feed->snapshots, &feed->core, feed->active && !feed->removed);
+    node_feed_snapshots_pump(&feed->snapshots, &feed->core, sends);
     show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
 }
 

@@ -8,9 +8,9 @@ file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c 
     stream/vm_stream_job.c write_log/vm_*.c scrub/vm_*.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
-list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|sums_main|flatten_main|helper_child)\\.c$")
+list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|check_main|sums_main|flatten_main|helper_child)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
-    LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_host ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
+    LINK ppn_vm ppn_vm_json ppn_vm_key ppn_qcow2_check ppn_image ppn_host ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
 ppn_starts_helpers(job/vm_img.c job/vm_helper.c guest/vm_freeze.c job/vm_sidecar.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
@@ -41,6 +41,11 @@ add_executable(ppn-stream stream/vm_stream_main.c stream/vm_stream_export.c)
 target_link_libraries(ppn-stream PRIVATE ppn_vm_confined ppn_vm_stream PkgConfig::NBD)
 set_target_properties(ppn-sums ppn-flatten ppn-stream PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums ppn-flatten ppn-stream RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
+
+add_executable(ppn-check disk/vm_check_main.c)
+target_link_libraries(ppn-check PRIVATE ppn_vm_confined ppn_qcow2_check)
+set_target_properties(ppn-check PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS ppn-check RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 
 ppn_library(log_send_nbd SOURCES write_log/send/log_send_nbd.c LINK ppn_vm_stream)
 add_executable(ppn-log-send write_log/send/log_send_main.c)

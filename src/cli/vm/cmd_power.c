@@ -114,12 +114,33 @@ static int start_one(struct cli *cli, const char *vm, void *context)
     return tell_state(cli, vm, code, answer);
 }
 
-static int run_start(struct cli *cli)
+static bool accept_damage;
+
+static int start_anyway(struct cli *cli, const char *vm, void *context)
 {
-    return each(cli, start_one, NULL);
+    const struct cli_task options = {0};
+    (void)context;
+
+    int code = cli_confirm(cli, yes,
+                           "This discards the parts of the disk of %.64s that cannot be repaired, "
+                           "and then updates its replica. Continue?",
+                           vm);
+    return code == CLI_OK ? cli_task_run_on(cli, &options, vm, "start-anyway", NULL, NULL) : code;
 }
 
-CLI_COMMAND(cli_start, "start", "VM...", "Starts stopped VMs", .run = run_start,
+static const struct cli_option start_options[] = {
+    {"--accept-damage", "repair a corrupt disk as far as possible, and discard the rest",
+     .flag = &accept_damage},
+    CLI_YES_OPTION(&yes),
+    {0}};
+
+static int run_start(struct cli *cli)
+{
+    return each(cli, accept_damage ? start_anyway : start_one, NULL);
+}
+
+CLI_COMMAND(cli_start, "start", "VM... [--accept-damage] [--yes]", "Starts stopped VMs",
+            .run = run_start, .options = start_options,
             .arguments = {1, CLI_MANY, "/v1/vms|..."}, .examples = "ppn start web\n");
 
 static bool host_has_tasks(struct cli *cli, const char *name)

@@ -94,7 +94,12 @@ static void print_plan(FILE *out, const json_t *plan, size_t chosen)
     for (size_t i = 0; i < json_array_size(silent); i++)
         (void)fprintf(out, "%s did not answer. It may have other copies, or still reach %s.\n",
                       json_string_value(json_array_get(silent, i)), node);
-    if (chosen > 0)
+    if (chosen > 0 && cli_flag(json_array_get(vms, 0), "damaged"))
+        (void)fprintf(out,
+                      "%s stays on, and only its VMs with a damaged disk fail over. It forces them "
+                      "off, and keeps their disks in its trash for 7 days.\n",
+                      node);
+    else if (chosen > 0)
         (void)fprintf(out,
                       "Snapshots that had not reached a copy stay with the old disks on %s.\n"
                       "Make sure that %s is off. Do not switch it on again without a network: it "

@@ -78,6 +78,7 @@ static struct problem *add_noted(const struct trial *t, enum problem_row row, co
                                               unix_ms > 0 ? PROBLEM_NUMBER(unix_ms) : NULL);
     struct ppn_advice noted = ppn_advice_unpack(advice);
     problem->advice.cause = noted.cause;
+    problem->implied = noted.cause == PPN_CAUSE_DISK_CORRUPT && t->status->damage.metadata;
     if (problem->advice.next.action == PPN_ACTION_NONE)
         problem->advice.next = noted.next;
     else if (problem->advice.other.action == PPN_ACTION_NONE && adds_step(row, advice))
@@ -137,8 +138,24 @@ static void judge_state(const struct trial *t)
     if (row == PROBLEM_VM_LOCKED || row == PROBLEM_VM_WAITING || row == PROBLEM_VM_NOTE)
         problem_advise(problem, &advice);
     problem->implied = (row == PROBLEM_VM_LOCKED && t->node->away) ||
+                       advice.cause == PPN_CAUSE_DISK_CORRUPT ||
                        ((row == PROBLEM_VM_FROZEN || advice.cause == PPN_CAUSE_UNCONFIRMED) &&
                         t->status->protection.sync_state == PPN_SYNC_WAITING);
+}
+
+static void judge_corruption(const struct trial *t)
+{
+    const struct ppn_protection_status *protection = &t->status->protection;
+    const char *node = t->node->subject.name;
+    if (!t->status->damage.metadata)
+        return;
+
+    if (has_copy(protection))
+        PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_COPY, &t->subject, node, protection->replica_node);
+    else if (protection->backup_unix_ms != 0)
+        PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_BACKUP, &t->subject, node);
+    else
+        PROBLEM_ADD(t->list, DISK_CORRUPT, &t->subject, node);
 }
 
 static void judge_app(struct trial *t)
@@ -314,6 +331,7 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
                      PROBLEM_UNKNOWN(USB) | PROBLEM_UNKNOWN(GUEST_DISK) |
                      PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN) | PROBLEM_UNKNOWN(SYNC);
     } else if (node->liveness < PROBLEM_DOWN) {
+        judge_corruption(&t);
         judge_app(&t);
         judge_update(&t);
         judge_usb(&t);

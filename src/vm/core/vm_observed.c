@@ -74,9 +74,9 @@ static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_eve
         bool is_reason = vm->record.want_running && !vm->host_off;
         if (vm->first_process)
             vm->record.disk = VM_DISK_FRESH;
-        if (event->locked && !vm_ending(vm)) {
+        if ((event->locked || vm->damage.metadata) && !vm_ending(vm)) {
             vm_process_ended(vm);
-            vm->locked = true;
+            vm->locked |= event->locked;
             wait(vm, ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S)), event->text, update);
         } else {
             no_process(vm, now, event->text, update);

@@ -9,6 +9,7 @@
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_log_jobs.h"
@@ -121,7 +122,8 @@ static void on_start(void *context)
         struct ppn_failure why = {0};
         if (instance->fenced) {
             vm_instance_no_room(instance, &VM_FENCED);
-        } else if (vm_instance_has_key(instance, &why) &&
+        } else if (vm_check_mark(host, &due[i]->record.id, &why) == PPN_OK &&
+                   vm_instance_has_key(instance, &why) &&
                    host->hooks.room(host->context, &due[i]->record, &why)) {
             vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
             booting++;

@@ -18,10 +18,12 @@
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_base_image.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_conversion_files.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
+#include "vm/host/vm_scope.h"
 #include "vm/job/vm_script.h"
 #include "vm/secret/vm_seed_crypt.h"
 
@@ -36,6 +38,7 @@ struct vm_conversion {
     void *context;
     struct vm_script script;
     struct ppn_instant began;
+    struct vm_scope scope; /* for vm_check.h */
     bool decided;
     struct vm_key key, old_key;
     struct ppn_vm_lock lock;
@@ -119,6 +122,8 @@ enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_reques
     struct vm_snapshots list;
     struct vm_image image = {0};
     enum ppn_error error = check_vm(instance, &image, failure);
+    if (!error)
+        error = vm_check_mark(host, id, failure);
     if (error)
         return error;
     if (!host->hooks.pool_key || !host->hooks.pool_key(host->context, false, &pool))
@@ -426,9 +431,9 @@ static void record_decision(struct vm_script *script)
 static void make_new_files(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        verify_image, announce_stopping, stop_guest,          await_old_key,  begin_copy,
-        watch_copy,   announce_sealing,  encrypt_other_files, await_decision, record_decision,
-        NULL};
+        vm_check_disk, verify_image, announce_stopping, stop_guest,          await_old_key,
+        begin_copy,    watch_copy,   announce_sealing,  encrypt_other_files, await_decision,
+        record_decision, NULL};
     const struct vm_conversion *conversion = script->owner;
     if (!conversion->decided)
         vm_script_call(script, steps);
@@ -548,6 +553,8 @@ struct vm_conversion *vm_conversion_begin(struct vm_host *host, const struct ppn
                                          .decided = instance && has_new_key(instance, request)};
     vm_script_init(&conversion->script, host->loop, vm_hold_directory(hold), conversion);
     conversion->script.worker = host->worker;
+    conversion->scope = (struct vm_scope){.host = host, .id = *id};
+    conversion->script.scope = &conversion->scope;
     vm_script_begin(&conversion->script,
                     &(struct vm_plan){.steps = steps, .done = finish, .context = conversion});
     return conversion;

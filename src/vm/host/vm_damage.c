@@ -20,6 +20,7 @@ enum { RETRY_S = 10 };
 
 static const struct ppn_field rows[] = {
     {FIELD(metadata, BOOL)},
+    {FIELD(inner_accepted, BOOL)},
     {FIELD(search, BOOL)},
     {FIELD(failed_reads, NUMBER), .max = UINT32_MAX},
     {FIELD(failed_read_unix_ms, NUMBER), .max = INT64_MAX},

@@ -19,6 +19,7 @@ enum { VM_DAMAGE_VERSION = 1, VM_DAMAGE_FILE_MAX = 64 * 1024 };
 
 struct vm_damage {
     bool metadata; /* the qcow2 header or tables are corrupt */
+    bool inner_accepted; /* the owner accepted invalid tables inside the LUKS volume (vm_check.h) */
     struct scrub_ranges ranges;
     bool search; /* a read has failed at an unknown place */
     uint32_t failed_reads;       /* those of the running QEMU that have been noticed */

@@ -12,6 +12,7 @@
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "vm/disk/vm_luks_live.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
@@ -255,7 +256,7 @@ static void begin(struct job *job, const struct vm_instance *instance)
 {
     static vm_script_step *const running[] = {measure, end_write_log, check_due, grow_running,
                                               NULL};
-    static vm_script_step *const stopped[] = {drop_bitmaps, grow_stopped, NULL};
+    static vm_script_step *const stopped[] = {vm_check_disk, drop_bitmaps, grow_stopped, NULL};
     struct ppn_failure failure = {0};
     bool off = instance->vm.process == VM_PROCESS_NONE;
     vm_scope_init(&job->scope, &job->script, instance->host, &instance->vm.record.id,

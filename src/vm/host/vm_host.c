@@ -13,6 +13,7 @@
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_cgroup.h"
@@ -190,7 +191,7 @@ bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id, struct 
     const struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance || instance->vm.process != VM_PROCESS_NONE)
         return true;
-    return vm_host_check_on(host, why) == PPN_OK &&
+    return vm_host_check_on(host, why) == PPN_OK && vm_check_mark(host, id, why) == PPN_OK &&
            host->hooks.room(host->context, &instance->vm.record, why);
 }
 

@@ -14,6 +14,8 @@
 #include "os/os_file.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_check.h"
+#include "vm/host/vm_guard.h"
 #include "vm/qemu/vm_log.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/host/vm_keys.h"
@@ -47,7 +49,10 @@ static void process_over(struct vm_instance *instance)
     }
     vm_launch_clean(&instance->vm.record.id);
     vm_last_words(instance->directory, words, sizeof(words));
+    bool clean = instance->vm.guest_off;
     vm_instance_event(instance, VM_EVENT_EXITED, words);
+    if (!clean)
+        vm_guard_check_in_background(instance);
 }
 
 static void on_process_end(void *context, const struct os_child_result *result)
@@ -152,6 +157,11 @@ static void on_guest_reset(void *context)
     vm_instance_event(instance, VM_EVENT_GUEST_RESET, NULL);
 }
 
+static void on_corrupt(void *context)
+{
+    vm_mark_corrupt(context, "QEMU has found invalid metadata");
+}
+
 static void on_lost(void *context)
 {
     struct vm_instance *instance = context;
@@ -183,6 +193,7 @@ static void connect_qmp(struct vm_instance *instance)
                                                   .on_disk_counters = on_disk_counters,
                                                   .on_guest_off = on_guest_off,
                                                   .on_guest_reset = on_guest_reset,
+                                                  .on_corrupt = on_corrupt,
                                                   .on_lost = on_lost};
     struct ppn_failure failure = {0};
     char path[VM_SOCKET_PATH];
@@ -204,8 +215,13 @@ static void connect_qmp(struct vm_instance *instance)
 static void launch(struct vm_instance *instance)
 {
     struct ppn_failure text = {0};
+    if (vm_guard_begin_launch(instance, vm_instance_continue)) {
+        instance->pending |= 1u << VM_UPDATE_LAUNCH;
+        return;
+    }
     struct vm_event outcome = vm_instance_launch(instance, on_process_end, &text);
     if (outcome.kind != VM_EVENT_TIME) {
+        vm_guard_reset(instance);
         tell(instance, &outcome);
         return;
     }
@@ -311,6 +327,8 @@ static bool may_carry(const struct vm_instance *instance, enum vm_update_kind ki
     if (instance->fenced && kind == VM_UPDATE_LAUNCH && instance->vm.record.want_running &&
         !instance->vm.host_off)
         return false;
+    if (kind == VM_UPDATE_LAUNCH && vm_guard_delays_launch(instance))
+        return false;
     if (kind < VM_UPDATE_REMOVE_FILES)
         return true;
     if (instance->job || (kind == VM_UPDATE_LAUNCH &&
@@ -415,7 +433,13 @@ static void on_retry(void *context)
 
 static void restored(struct vm_instance *instance, enum vm_event_kind how)
 {
+    bool ran = instance->vm.record.want_running;
     vm_instance_event(instance, how, instance->arrived ? "it has moved here, and starts" : NULL);
+    /* The guest may have crashed, or QEMU may have reported corruption while no daemon listened. */
+    if (ran && !instance->arrived)
+        vm_guard_check_in_background(instance);
+    else if (ran && how == VM_EVENT_RESTORED_DEAD)
+        vm_guard_trust(instance);
     if (instance->removal.kind != VM_EVENT_TIME)
         tell(instance, &instance->removal);
 }
@@ -538,6 +562,7 @@ void vm_instance_drop(struct vm_instance *instance)
     memmove(host->instances + at, host->instances + at + 1,
             (host->instance_count - at) * sizeof(host->instances[0]));
     forget_process(instance);
+    vm_guard_reset(instance);
     os_timer_stop(&instance->timer);
     os_timer_stop(&instance->write_again);
     os_defer_cancel(host->loop, &instance->drop);

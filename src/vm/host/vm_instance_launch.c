@@ -7,6 +7,7 @@
 #include "base/step.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_log.h"
@@ -66,6 +67,10 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
         *text = VM_FENCED;
         return failed;
     }
+    /* A launch that is no longer wanted has skipped its check, so it must not open the disk. */
+    if (!instance->vm.record.want_running || instance->vm.host_off ||
+        vm_check_mark(host, &instance->vm.record.id, text))
+        return failed;
     failed.locked = !vm_instance_has_key(instance, text);
     if (failed.locked || !find_image(instance, &image, text) ||
         prepare_legacy(instance, text) != PPN_OK)

@@ -15,9 +15,12 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
+#include "vm/host/vm_check.h"
+#include "vm/host/vm_damage.h"
 #include "vm/host/vm_fetched.h"
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_scope.h"
 #include "vm/host/vm_write_log.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
@@ -37,6 +40,8 @@ struct vm_snapshot_op {
     struct vm_snapshot_request request;
     struct vm_snapshot_plan plan;
     struct vm_script script;
+    struct vm_scope scope; /* for vm_check.h */
+    bool checked, salvaged;
     struct ppn_instant settled; /* when the guest last ran or was off */
     struct vm_freeze freeze;
     bool runs;           /* when the present action began */
@@ -317,6 +322,48 @@ static void repeat(struct vm_script *script, const char *step, struct ppn_durati
     vm_script_sleep(script, time);
 }
 
+static bool restores(enum vm_snapshot_verb verb, const char *name)
+{
+    return verb == VM_SNAPSHOT_REVERT && !name[0];
+}
+
+/* Work on snapshots rewrites the reference counts, and its repair would hide damage. */
+static void check_metadata(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_check_disk, NULL};
+    struct vm_snapshot_op *op = script->owner;
+    const struct vm_instance *instance = vm_hold_instance(op->hold);
+
+    /* A guest that an earlier run left frozen must not wait for the check. */
+    if (op->checked || (op->plan.may_be_frozen && vm_hold_guest(op->hold) == VM_HOLD_RUNS))
+        return;
+
+    op->checked = true;
+    op->scope = (struct vm_scope){.host = instance->host, .id = instance->vm.record.id};
+    script->scope = &op->scope;
+    vm_script_go_to(script, await_guest);
+    vm_script_attempt(script, steps);
+}
+
+/* Only a restore works on a corrupt disk. It replaces all data, so it can salvage the tables. */
+static void handle_corruption(struct vm_script *script)
+{
+    struct vm_snapshot_op *op = script->owner;
+    if (!op->checked || op->salvaged || !vm_damage_of(vm_hold_instance(op->hold))->metadata)
+        return;
+
+    if (!restores(op->plan.verb, op->plan.name) || vm_is_moving(vm_hold_record(op->hold))) {
+        vm_check_marked(script);
+    } else if (vm_hold_guest(op->hold) == VM_HOLD_RUNS) {
+        vm_hold_stop(op->hold, op->request.stop_timeout);
+        repeat(script, "stopping", ppn_ms(CHANGING_LOOK_MS));
+    } else {
+        op->salvaged = true;
+        vm_script_go_to(script, await_guest);
+        vm_salvage_metadata(script);
+    }
+}
+
 static void act(struct vm_script *script)
 {
     struct vm_snapshot_op *op = script->owner;
@@ -383,6 +430,11 @@ static void finish(void *context, const struct ppn_failure *failure)
     struct ppn_failure outcome = vm_snapshot_plan_outcome(&op->plan);
     const struct vm_snapshot *own = vm_snapshots_by_id(&op->plan.list, &op->plan.id);
     struct vm_snapshot made = own ? *own : (struct vm_snapshot){0};
+    struct vm_instance *restored = op->salvaged && !outcome.code ? vm_hold_instance(op->hold) : NULL;
+    if (restored) {
+        vm_damage_of(restored)->inner_accepted = false;
+        vm_unmark_corrupt(restored);
+    }
     vm_snapshot_abandon(op);
     request.done(request.context, made.state == VM_SNAPSHOT_READY ? &made : NULL,
                  outcome.code ? &outcome : NULL);
@@ -408,7 +460,8 @@ static enum ppn_error read_for_work(const char *directory, struct vm_snapshots *
 enum ppn_error vm_snapshot_begin(struct vm_hold *hold, const struct vm_snapshot_request *request,
                                  struct vm_snapshot_op **out, struct ppn_failure *failure)
 {
-    static vm_script_step *const steps[] = {await_guest, act, report, NULL};
+    static vm_script_step *const steps[] = {await_guest, check_metadata, handle_corruption,
+                                            act,         report,         NULL};
     struct vm_snapshot_op *op = calloc(1, sizeof(*op));
     if (!op)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -469,6 +522,8 @@ enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct p
                         instance->vm.record.config.name, instance->vm.hold);
     struct vm_snapshot_facts facts = facts_of(instance);
     enum ppn_error error = check_not_moving(&instance->vm.record, failure);
+    if (!error && !restores(verb, name))
+        error = vm_check_mark(host, id, failure);
     if (!error)
         error = read_for_work(instance->directory, &list, failure);
     return error ? error : vm_snapshot_check(&list, verb, name, &facts, failure);

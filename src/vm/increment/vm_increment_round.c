@@ -19,6 +19,7 @@
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_folder.h"
 #include "vm/increment/vm_checksums.h"
@@ -216,7 +217,10 @@ void vm_session_watch(struct vm_session *session)
     static const struct ppn_failure unread = {.code = PPN_ERROR_TIMEOUT,
                                               .text = "nobody fetched the VM's changes"};
     struct ppn_instant limit = ppn_after(session->idle_since, ppn_seconds(VM_INCREMENT_IDLE_S));
-    if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)
+    struct ppn_failure corrupt;
+    if (session->request.done && vm_check_mark(session->scope.host, &session->scope.id, &corrupt))
+        vm_session_stop(session, &corrupt);
+    else if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)
         vm_session_stop(session, &full);
     else if (session->exported && !session->sender.helper &&
              ppn_due(limit, os_now(session->script.loop)))
@@ -452,13 +456,40 @@ static void note_tidy(struct vm_script *script)
     vm_session_of(script)->tidy = true;
 }
 
+/* After a power cut, the key usually arrives within seconds, and allows a deeper check. */
+static void await_key(struct vm_script *script)
+{
+    enum { KEY_PATIENCE_S = 10 };
+    const struct vm *vm = &vm_instance_of(script)->vm;
+    struct ppn_instant limit = ppn_after(vm_session_of(script)->increment.taken, ppn_seconds(KEY_PATIENCE_S));
+
+    if (vm->locked && vm->record.want_running && !ppn_due(limit, os_clock_boottime()))
+        vm_script_wait(script, NULL);
+}
+
+/* The metadata is checked before a QEMU opens the disk, and before a round that takes whatever it
+ * reads for the guest's writes. */
+static void check_and_connect(struct vm_script *script)
+{
+    static vm_script_step *const deep[] = {vm_check_disk,  note_time,          await_key,
+                                           vm_check_inner, vm_session_connect, NULL};
+    static vm_script_step *const outer[] = {vm_check_disk, vm_session_connect, NULL};
+    const struct vm_session *session = script->owner;
+    bool whole = session->request.kind != VM_INCREMENT_CHANGES;
+
+    if (session->off || whole)
+        vm_script_call(script, session->off && whole ? deep : outer);
+    else if (session->request.done)
+        vm_check_marked(script);
+}
+
 void vm_session_begin(struct vm_session *session, struct vm_instance *instance, bool takes,
                       vm_done_fn *done, void *context)
 {
     static vm_script_step *const round[] = {
-        vm_session_connect, note_time, vm_session_clean, take, vm_session_disconnect,
+        check_and_connect, note_time, vm_session_clean, take, vm_session_disconnect,
         note_tidy,          NULL};
-    static vm_script_step *const cleaning[] = {vm_session_connect, vm_session_clean,
+    static vm_script_step *const cleaning[] = {check_and_connect, vm_session_clean,
                                                vm_session_disconnect, note_tidy, NULL};
     static vm_script_step *const undo[] = {clean_running, vm_session_disconnect, note_tidy, NULL};
     vm_scope_init(&session->scope, &session->script, instance->host, &instance->vm.record.id,

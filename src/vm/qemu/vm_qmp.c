@@ -191,6 +191,9 @@ static void on_event(struct vm_qmp *qmp)
         send_command(qmp, "query-status", ID_STATUS);
         if (!strcmp(message->word, "RESUME") && qmp->handler->on_resumed)
             qmp->handler->on_resumed(qmp->context);
+    } else if (!strcmp(message->word, "BLOCK_IMAGE_CORRUPTED") && qmp->handler->on_corrupt) {
+        if (vm_layer_of_node(message->device) == 0 || !strcmp(message->device, VM_NODE_CLEAR))
+            qmp->handler->on_corrupt(qmp->context);
     } else if (!strcmp(message->word, "VSERPORT_CHANGE") && !strcmp(message->device, "ready")) {
         qmp->looks_left = LOOKS_MAX;
         look_for_ready(qmp);

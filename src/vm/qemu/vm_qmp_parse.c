@@ -22,6 +22,8 @@ static void parse_event(const json_t *root, const json_t *name, struct vm_qmp_me
     copy(message->word, sizeof(message->word), name);
     copy(message->reason, sizeof(message->reason), json_object_get(data, "reason"));
     copy(message->device, sizeof(message->device), json_object_get(data, "id"));
+    if (!strcmp(message->word, "BLOCK_IMAGE_CORRUPTED"))
+        copy(message->device, sizeof(message->device), json_object_get(data, "node-name"));
     message->guest = json_is_true(json_object_get(data, "guest"));
 }
 

@@ -13,6 +13,7 @@
 #include "os/os_file.h"
 #include "os/os_random.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_folder.h"
 #include "vm/job/vm_img_bitmaps.h"
@@ -289,6 +290,7 @@ struct vm_adoption *vm_replica_seed(struct vm_replica *replica, const struct ppn
     struct vm_host *host = replica->scope.host;
     const struct vm_record *old = vm_host_record(host, &replica->scope.id);
     if (replica->known != VM_REPLICA_EMPTY || !old || ppn_vm_epoch(&old->ownership) >= epoch ||
+        vm_check_mark(host, &old->id, NULL) != PPN_OK ||
         !ppn_hash_equal(&old->config.demand.image_hash, &config->demand.image_hash) ||
         memcmp(old->config.lock.key_id, config->lock.key_id, PPN_KEY_ID_SIZE) != 0)
         return NULL;

@@ -10,7 +10,7 @@ ppn_check(vm_holder_log COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-holder $<TARGET_F
 
 add_executable(vm_sync_kill sync_kill.c sync_kill_load.c sync_kill_power.c ../vm/move_rig.c ../vm/track_rig.c)
 target_link_libraries(vm_sync_kill PRIVATE ppn_vm_shell ppn_replica_core)
-add_dependencies(vm_sync_kill ppn-confine ppn-sums ppn-stream ppn-log-send ppn-log-store)
+add_dependencies(vm_sync_kill ppn-check ppn-confine ppn-sums ppn-stream ppn-log-send ppn-log-store)
 set_target_properties(vm_sync_kill PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 
 ppn_test(unit_log_file SOURCES log_file_test.c ../../fuzz/write_log.c LINK ppn_log_file)

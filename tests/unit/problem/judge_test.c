@@ -210,6 +210,19 @@ Test(judge, the_states_of_a_vm)
     NOT_RAISED("vm-paused");
 }
 
+Test(judge, a_corrupt_disk_advises_the_best_remaining_copy)
+{
+    WITH(info.status.damage.metadata = true, info.status.protection.backup_unix_ms = 1,
+         info.status.protection.replica_state = PPN_REPLICA_BEHIND);
+    cr_expect_eq(RAISED("disk-corrupt")->advice.next.action, PPN_ACTION_START_FROM_REPLICA);
+    WITH(info.status.protection.replica_state = PPN_REPLICA_DAMAGED);
+    cr_expect_eq(RAISED("disk-corrupt")->advice.next.action, PPN_ACTION_RESTORE);
+    WITH(info.status.protection.backup_unix_ms = 0);
+    cr_expect_eq(RAISED("disk-corrupt")->advice.next.action, PPN_ACTION_START_ANYWAY);
+    WITH(info.status.damage.metadata = false);
+    NOT_RAISED("disk-corrupt");
+}
+
 Test(judge, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
 {
     static const struct {

@@ -23,7 +23,7 @@ add_dependencies(unit_vm_snapshots ppn-confine)
 
 add_executable(vm_move vm_move.c vm_move_given.c move_rig.c)
 target_link_libraries(vm_move PRIVATE ppn_vm_shell)
-add_dependencies(vm_move ppn-confine)
+add_dependencies(vm_move ppn-check ppn-confine)
 # ppn-confine.so is found beside the program.
 set_target_properties(vm_move PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_move COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_move>)
@@ -34,7 +34,7 @@ target_sources(unit_vm_fields PRIVATE terms_test.c)
 
 add_executable(vm_track vm_increment.c track_rig.c move_rig.c)
 target_link_libraries(vm_track PRIVATE ppn_vm_shell)
-add_dependencies(vm_track ppn-confine ppn-sums ppn-stream)
+add_dependencies(vm_track ppn-check ppn-confine ppn-sums ppn-stream)
 set_target_properties(vm_track PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_track>)
 target_sources(unit_vm PRIVATE increment_test.c)

@@ -12,6 +12,7 @@ import { RightsDialog } from "../screens/machines/RightsDialog";
 import { TakeoverDialog } from "../screens/machines/TakeoverDialog";
 import { UnlockDialog } from "../screens/machines/UnlockDialog";
 import { TimeZoneDialog } from "../screens/settings/TimeZone";
+import { StartAnyway, StartFromReplica } from "../screens/vm/Corrupt";
 import { KeepCopies } from "../screens/vm/KeepCopies";
 import { GrowDisk } from "../screens/vm/Room";
 import { Thaw } from "../screens/vm/State";
@@ -61,6 +62,11 @@ function Opened({ opening }: { opening: Opening }) {
     const OfVm = { thaw: Thaw, "grow-disk": GrowDisk, sync: SyncDialog }[dialog];
     const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
     return vm ? <OfVm vm={vm} onClose={onClose} /> : gone;
+  }
+  if (dialog === "start-anyway" || dialog === "start-from-replica") {
+    const Start = dialog === "start-anyway" ? StartAnyway : StartFromReplica;
+    const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
+    return vm ? <Start vm={vm} onClose={onClose} /> : gone;
   }
   const OfMachine = OF_MACHINE[dialog];
   return <OfMachine node={subject} onClose={onClose} />;

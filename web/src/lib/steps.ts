@@ -14,6 +14,8 @@ export type DialogName =
   | "reboot"
   | "revoke"
   | "rights"
+  | "start-anyway"
+  | "start-from-replica"
   | "sync"
   | "takeover"
   | "thaw"
@@ -55,7 +57,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "show-rights": link("See {node}", "machines", "{node}"),
   "takeover-stopped": forNode("Fail over", "takeover", "operate"),
   takeover: forNode("Fail over", "takeover", "operate"),
-  "start-from-replica": forNode("Start from the replica", "takeover", "operate"),
+  "start-from-replica": { button: "Start from the replica", dialog: "start-from-replica", right: "operate", of: "vm" },
   drain: forNode("Move all VMs", "drain", "operate"),
   uncordon: link("Uncordon {node}", "machines", "{node}"),
   reboot: forNode("Reboot", "reboot", "own"),
@@ -119,7 +121,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "run-encrypted": link("New VM", "new"),
   "run-uefi": link("New VM", "new"),
   start: atVm("Start"),
-  "start-anyway": atVm("Start"),
+  "start-anyway": { button: "Start anyway", dialog: "start-anyway", right: "operate", of: "vm" },
   stop: atVm("Stop"),
   kill: atVm("Stop"),
   restart: atVm("Restart"),

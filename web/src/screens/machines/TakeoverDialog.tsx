@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { ApiError, followTask, path, request, toError } from "../../api/client";
-import type { Advice, Failure, Task } from "../../api/types";
+import type { Advice, Failure, Task, Vm } from "../../api/types";
 import { capital, count, durationAtMost, list } from "../../lib/format";
 import { newId } from "../../lib/id";
 import { useLoad, useTick } from "../../store/hooks";
@@ -26,6 +26,8 @@ interface PlannedVm extends Advice {
   /** What is known of a copy that should be in step. */
   note?: string;
   start?: boolean;
+  /** Its machine is on, and it fails over because its disk there is damaged. */
+  damaged?: boolean;
   unconfirmed_task?: string;
   task?: Task;
 }
@@ -127,13 +129,13 @@ async function follow(vms: PlannedVm[], promised: string[], onTask: (task: Task)
   return failures;
 }
 
-function useTakeover(node: string, stopped: boolean) {
+function useTakeover(node: string, stopped: boolean, vms?: string[]) {
   const url = path`/v1/nodes/${node}/takeover`;
   const [working, setWorking] = useState(false);
   const [task, setTask] = useState<Task>();
   // The data gets older, and the daemon refuses until the machine is certainly gone.
   const tick = useTick(3000);
-  const { data, error } = useLoad(url, (signal) => request<Plan>("POST", url, { dry_run: true, stopped }, signal), [
+  const { data, error } = useLoad(url, (signal) => request<Plan>("POST", url, { dry_run: true, stopped, vms }, signal), [
     working || tick,
     stopped,
   ]);
@@ -171,13 +173,13 @@ function useTakeover(node: string, stopped: boolean) {
   return { plan, able, error, working, task, takeOver };
 }
 
-export function TakeoverDialog({ node, onClose }: { node: string; onClose: () => void }) {
+export function TakeoverDialog({ node, only, onClose }: { node: string; only?: Vm; onClose: () => void }) {
   const [stopped, setStopped] = useState(false);
-  const { plan, able, error, working, task, takeOver } = useTakeover(node, stopped);
+  const { plan, able, error, working, task, takeOver } = useTakeover(node, stopped, only && [only.id]);
   const action = able.length > 0 ? `Fail over ${count(able.length, "VM")}` : "Fail over";
   return (
     <FormDialog
-      title={`Fail over the VMs on ${node}`}
+      title={only ? `Start ${only.name} from its replica` : `Fail over the VMs on ${node}`}
       action={action}
       disabled={!working && (able.length === 0 || error !== undefined)}
       onSubmit={takeOver}
@@ -202,8 +204,10 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       )}
       {able.length > 0 && (
         <Note tone="warn">
-          {lacking(able)} Make sure that {node} is off. Connect it to the network before you turn it on again, or it will start the same VMs
-          a second time.
+          {lacking(able)}{" "}
+          {able.every((vm) => vm.damaged)
+            ? `${node} can stay on. It forces the VM off, and keeps the damaged disk in its trash for 7 days.`
+            : `Make sure that ${node} is off. Connect it to the network before you turn it on again, or it will start the same VMs a second time.`}
         </Note>
       )}
       {plan && plan.vms.length > 0 && (

@@ -5,6 +5,7 @@ import { href } from "../../lib/route";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui";
+import { CorruptDisk } from "./Corrupt";
 import type { VmDialog } from "./Power";
 import { stateNote } from "./words";
 
@@ -69,7 +70,8 @@ export function State({ vm }: { vm: Vm }) {
   const [last] = tasks;
   return (
     <>
-      {note && (
+      <CorruptDisk vm={vm} />
+      {note && vm.reason_advice?.cause_code !== "disk-corrupt" && (
         <Note tone={note.tone}>
           <Prose text={note.text} advice={note.advice} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}
         </Note>

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Fences a VM whose disk is damaged, so that it can be taken over although its machine is on.
+ *
+ * Right before it writes the ownership record, the holder asks that machine. The machine verifies
+ * the damage, kills the guest, and keeps it off until the record arrives, or for two minutes. This
+ * replaces the proof that the machine is off.
+ *
+ *   the disk is not damaged, or a task has the VM    refused; nothing has changed
+ *   the machine does not answer                      the takeover fails
+ *   the holder dies before its record                the fence expires */
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct node_fence;
+struct node_flows;
+struct node_survey;
+
+/* ---- at the holder ---- */
+
+struct node_fence_request {
+    /* `failure` is NULL if the guest is off. BUSY: it is being killed, so ask again. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+    void *context;
+    struct node_survey *survey; /* this and the next are private */
+    struct ppn_failure failure;
+};
+
+/* `done` comes once, from the loop. False: out of memory. */
+bool node_fence_ask(struct node_fence_request *request, const struct node_flows *flows,
+                    const struct ppn_node_id *machine, const struct ppn_request_id *vm);
+void node_fence_cancel(struct node_fence_request *request);
+
+/* ---- at the VM's machine ---- */
+
+/* Adds a fence to the list, or renews it. Returns the outcome that `done` gets. */
+enum ppn_error node_fence_set(struct node_fence **fences, const struct node_flows *flows,
+                              const struct ppn_request_id *vm,
+                              struct ppn_failure *failure) PPN_CHECK;
+void node_fences_close(struct node_fence **fences);

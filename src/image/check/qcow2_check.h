@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Checks the metadata of a qcow2 file, and salvages a file that fails the check. Pure.
+ *
+ * `qemu-img check` cannot do this job. It reports errors in a healthy file that QEMU is writing, or
+ * whose snapshot was interrupted, and it reports a wiped L1 table as harmless leaks. This check
+ * tests only what QEMU keeps true after every single write:
+ *
+ * - The header is valid, and each entry is well formed and points into the file.
+ * - No cluster has two purposes, or more references than its reference count.
+ * - No data is mapped beyond the end of the disk.
+ *
+ * A crash can leave leaked clusters, outdated COPIED flags and bitmaps that are marked as in use,
+ * so these are accepted. A malformed entry that only a snapshot uses does not endanger the current
+ * state, and is left to the scrub. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum qcow2_verdict {
+    QCOW2_SOUND,
+    QCOW2_UNDECIDED, /* the file changes too fast, or memory is short */
+    QCOW2_BAD_HEADER,
+    QCOW2_MARKED_CORRUPT,
+    QCOW2_UNREADABLE,
+    QCOW2_BAD_L1,
+    QCOW2_BAD_L2,
+    QCOW2_BAD_REFCOUNTS,
+    QCOW2_BAD_SNAPSHOT_LIST,
+    QCOW2_BAD_BITMAPS,
+    QCOW2_LOST_TABLE, /* a sector of the L1 table is blank, and an L2 table has no reference */
+    QCOW2_VERDICTS
+};
+
+struct qcow2_finding {
+    enum qcow2_verdict verdict;
+    uint64_t offset; /* in the file */
+};
+
+enum {
+    QCOW2_READ_MAX = 128 * 1024,
+    QCOW2_CLUSTERS_MAX = 1 << 28 /* 16 TiB in clusters of 64 KiB */
+};
+
+struct qcow2_file {
+    void *context;
+    uint64_t (*size)(void *context);
+    /* Returns a number that the next write will change, or 0 if there is none. */
+    uint64_t (*version)(void *context);
+    /* Reads up to QCOW2_READ_MAX bytes. Bytes beyond the end of the file read as zeros. */
+    bool (*read)(void *context, uint64_t offset, uint8_t *bytes, size_t size);
+    /* Returns zeroed memory that is valid until the next call, or NULL. A check needs two bytes per
+     * cluster, and two clusters. */
+    void *(*memory)(void *context, size_t size);
+    /* Stores a big-endian number. Only a salvage calls it. */
+    void (*write)(void *context, uint64_t offset, uint64_t value);
+};
+
+/* Another process may be writing the file, so a fault counts only if several passes find it. */
+struct qcow2_finding qcow2_check(const struct qcow2_file *file);
+
+/* Corrects each invalid entry of the current state if one flipped bit explains it, and otherwise
+ * clears it. Also drops the bitmaps and the corrupt flag. `qemu-img check -r all` must follow, to
+ * rebuild the reference counts. An interrupted salvage can be repeated.
+ *
+ * *lost_bytes is the size of the guest ranges that were cleared. Any result but QCOW2_SOUND says
+ * why the file cannot be salvaged. */
+struct qcow2_finding qcow2_salvage(const struct qcow2_file *file, uint64_t *lost_bytes);
+
+const char *qcow2_verdict_text(enum qcow2_verdict verdict);

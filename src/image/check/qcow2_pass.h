@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Private to this folder. A pass reads all metadata once, and notes what each cluster is for. */
+
+#include "image/check/qcow2_check.h"
+#include "image/image_qcow2_layout.h"
+
+enum { QCOW2_FINDINGS_MAX = 64, QCOW2_REFERENCES_MAX = 1023, QCOW2_ENTRY_BYTES = 8 };
+
+enum qcow2_use { USE_NONE, USE_METADATA, USE_REFCOUNTS, USE_L2, USE_DATA, USE_LEAKED };
+
+struct qcow2_cluster {
+    __extension__ uint16_t use : 3;
+    __extension__ uint16_t contested : 1;   /* it was also claimed for another use */
+    __extension__ uint16_t visited : 1;     /* it is an L2 table whose entries have been counted */
+    __extension__ uint16_t overcounted : 1; /* its reference count exceeds its references */
+    __extension__ uint16_t references : 10;
+};
+
+struct qcow2_findings {
+    uint32_t count;
+    struct qcow2_finding all[QCOW2_FINDINGS_MAX];
+};
+
+struct qcow2_table {
+    uint64_t offset, count;
+};
+
+struct qcow2_pass {
+    const struct qcow2_file *file;
+    const struct qcow2_findings *suspects; /* if set, all other findings are ignored */
+    struct qcow2_findings found;
+    struct qcow2_finding fatal; /* what ended the pass early */
+
+    uint64_t features, disk_bytes, cluster_bytes, cluster_count;
+    uint32_t cluster_bits, refcount_bits, l2_entry_bytes;
+    struct qcow2_table l1, refcounts, snapshots, bitmaps;
+    uint64_t bitmaps_bytes, bitmaps_extension_at;
+
+    struct qcow2_cluster *clusters;
+    uint8_t *outer, *inner; /* a cluster of the table being walked, and one that it points to */
+    bool in_snapshot, snapshot_damaged;
+    uint64_t blank_run; /* consecutive empty entries in the current L1 table */
+    bool has_blank_sector;
+    uint64_t lost_bytes;
+};
+
+struct qcow2_entry {
+    uint64_t at, index, value;
+    uint64_t subclusters; /* the second half of an extended L2 entry */
+};
+typedef void qcow2_visit_fn(struct qcow2_pass *pass, struct qcow2_entry entry);
+
+/* Zero the pass, and set `file` and `suspects` first. Returns false if it ended early. */
+bool qcow2_pass_run(struct qcow2_pass *pass);
+bool qcow2_pass_header(struct qcow2_pass *pass);
+
+void qcow2_report(struct qcow2_pass *pass, enum qcow2_verdict verdict, uint64_t offset);
+/* Reports a fault that ends the pass, and returns false. */
+bool qcow2_give_up(struct qcow2_pass *pass, enum qcow2_verdict verdict, uint64_t offset);
+/* Reports a failed read itself. */
+bool qcow2_read(struct qcow2_pass *pass, uint64_t offset, uint8_t *bytes, uint64_t size);
+
+/* Visits the entries of a table through `outer`. */
+void qcow2_walk(struct qcow2_pass *pass, struct qcow2_table table, qcow2_visit_fn *visit);
+/* Visits the L2 table of an L1 entry through `inner`. The index is the guest's cluster number. */
+void qcow2_walk_l2(struct qcow2_pass *pass, struct qcow2_entry l1, qcow2_visit_fn *visit);
+
+/* Returns NULL unless a cluster of the file, other than the header, starts at this offset. */
+struct qcow2_cluster *qcow2_cluster_at(const struct qcow2_pass *pass, uint64_t offset);
+/* The cluster in which the data of an L2 entry starts, or 0. Reserved bits stay set. */
+uint64_t qcow2_data_offset(const struct qcow2_pass *pass, uint64_t value);
+bool qcow2_l2_entry_valid(const struct qcow2_pass *pass, struct qcow2_entry entry);
+
+/* Counts the entries of a cluster as if it were an L2 table. */
+struct qcow2_census {
+    uint32_t valid, invalid; /* empty entries are not counted */
+    uint32_t exclusive;      /* valid entries with the COPIED flag */
+    uint32_t leaked;         /* exclusive entries whose cluster has no reference */
+};
+struct qcow2_census qcow2_census(struct qcow2_pass *pass, uint64_t offset);
+
+static inline uint64_t qcow2_l2_entries(const struct qcow2_pass *pass)
+{
+    return pass->cluster_bytes / pass->l2_entry_bytes;
+}
+
+/* The offset in an L1 entry. Reserved bits stay set, so that they make the offset invalid. */
+static inline uint64_t qcow2_target(uint64_t value)
+{
+    return value & ~QCOW2_ENTRY_COPIED;
+}

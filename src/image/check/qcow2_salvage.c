@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: ISC
+/* Removes the invalid entries that `qemu-img check -r all` would leave in place. */
+
+#include "image/check/qcow2_pass.h"
+
+/* One damaged 4 KiB sector of an L2 table has this many entries. A cluster with more invalid ones,
+ * or with several and no valid one, is probably something else, and must not be edited. */
+enum { SECTOR_ENTRIES = 4096 / QCOW2_ENTRY_BYTES };
+
+static void store(const struct qcow2_pass *pass, uint64_t offset, uint64_t value)
+{
+    pass->file->write(pass->file->context, offset, value);
+}
+
+static void count_lost(struct qcow2_pass *pass, uint64_t index, uint64_t span)
+{
+    if (index > pass->disk_bytes / span)
+        return;
+
+    uint64_t rest = pass->disk_bytes - index * span;
+    pass->lost_bytes += rest < span ? rest : span;
+}
+
+static bool is_lost_table(struct qcow2_pass *pass, uint64_t offset)
+{
+    struct qcow2_census census = qcow2_census(pass, offset);
+    return census.invalid == 0 && census.valid > 0;
+}
+
+/* The cluster that an entry pointed to before a bit flipped has lost a reference. Returns the original
+ * entry if exactly one flip leads to such a cluster, and otherwise 0. */
+static uint64_t undo_flip(struct qcow2_pass *pass, uint64_t value, enum qcow2_use use)
+{
+    uint64_t original = 0;
+
+    for (uint64_t bit = 1; bit != QCOW2_ENTRY_COPIED; bit <<= 1) {
+        uint64_t offset = qcow2_target(value ^ bit);
+        const struct qcow2_cluster *cluster = qcow2_cluster_at(pass, offset);
+        if (!cluster || !cluster->overcounted ||
+            (cluster->use != USE_LEAKED && cluster->use != use) ||
+            (use == USE_L2 && !is_lost_table(pass, offset)))
+            continue;
+
+        if (original != 0)
+            return 0;
+        original = value ^ bit;
+    }
+    return original;
+}
+
+static bool leads_to_table(struct qcow2_pass *pass, uint64_t value)
+{
+    const struct qcow2_cluster *cluster = qcow2_cluster_at(pass, qcow2_target(value));
+    if (!cluster || cluster->use == USE_METADATA)
+        return false;
+
+    struct qcow2_census census = qcow2_census(pass, qcow2_target(value));
+    return census.invalid <= census.valid ||
+           census.invalid <= (census.valid > 0 ? SECTOR_ENTRIES : 1);
+}
+
+static void salvage_l1_entry(struct qcow2_pass *pass, struct qcow2_entry entry)
+{
+    if (entry.value == 0 || leads_to_table(pass, entry.value))
+        return;
+
+    uint64_t original = undo_flip(pass, entry.value, USE_L2);
+    store(pass, entry.at, original);
+    if (original == 0)
+        count_lost(pass, entry.index, qcow2_l2_entries(pass) * pass->cluster_bytes);
+}
+
+/* Nothing is lost with a block of reference counts, because qemu-img computes them again. */
+static void salvage_refcount_entry(struct qcow2_pass *pass, struct qcow2_entry entry)
+{
+    const struct qcow2_cluster *block = qcow2_cluster_at(pass, entry.value);
+
+    if (entry.value != 0 && (!block || block->contested ||
+                             !qcow2_read(pass, entry.value, pass->inner, pass->cluster_bytes)))
+        store(pass, entry.at, 0);
+}
+
+static void salvage_l2_entry(struct qcow2_pass *pass, struct qcow2_entry entry)
+{
+    const struct qcow2_cluster *data = qcow2_cluster_at(pass, qcow2_data_offset(pass, entry.value));
+    if (qcow2_l2_entry_valid(pass, entry) && (!data || data->use == USE_DATA))
+        return;
+
+    /* A subcluster that is marked as both allocated and zeroed keeps its data. */
+    entry.subclusters &= ~(entry.subclusters << 32);
+    if (!qcow2_l2_entry_valid(pass, entry) || !data || data->contested)
+        entry.value = undo_flip(pass, entry.value, USE_DATA);
+    if (entry.value == 0) {
+        entry.subclusters = 0;
+        count_lost(pass, entry.index, pass->cluster_bytes);
+    }
+
+    store(pass, entry.at, entry.value);
+    if (pass->features & QCOW2_EXTENDED_L2)
+        store(pass, entry.at + QCOW2_ENTRY_BYTES, entry.subclusters);
+}
+
+static void salvage_l2(struct qcow2_pass *pass, struct qcow2_entry entry)
+{
+    const struct qcow2_cluster *table = qcow2_cluster_at(pass, qcow2_target(entry.value));
+
+    if (table && table->use == USE_L2)
+        qcow2_walk_l2(pass, entry, salvage_l2_entry);
+}
+
+/* The bitmaps do not record what a salvage changes. QEMU writes their extension last, so an end
+ * marker in its place removes nothing else. */
+static void salvage_header(const struct qcow2_pass *pass)
+{
+    if (pass->bitmaps_extension_at != 0) {
+        store(pass, QCOW2_AUTOCLEAR_AT, 0);
+        store(pass, pass->bitmaps_extension_at, 0);
+    }
+    if (pass->features & QCOW2_CORRUPT)
+        store(pass, QCOW2_FEATURES_AT, pass->features & ~(uint64_t)QCOW2_CORRUPT);
+}
+
+/* Without the header and the tables that it names, a repair would only discard data. */
+static struct qcow2_finding obstacle(const struct qcow2_pass *pass)
+{
+    for (uint32_t i = 0; i < pass->found.count; i++) {
+        struct qcow2_finding finding = pass->found.all[i];
+        bool top = finding.offset == pass->l1.offset || finding.offset == pass->refcounts.offset;
+        if (finding.verdict == QCOW2_BAD_HEADER || (finding.verdict == QCOW2_UNREADABLE && top))
+            return finding;
+    }
+    return pass->fatal;
+}
+
+struct qcow2_finding qcow2_salvage(const struct qcow2_file *file, uint64_t *lost_bytes)
+{
+    enum { L1, REFCOUNTS, L2, STAGES };
+    *lost_bytes = 0;
+
+    /* Each stage needs a new pass, because the previous one has changed what the clusters are. */
+    for (int stage = L1; stage < STAGES; stage++) {
+        struct qcow2_pass pass = {.file = file};
+        if (!qcow2_pass_run(&pass) || obstacle(&pass).verdict != QCOW2_SOUND)
+            return obstacle(&pass);
+
+        salvage_header(&pass);
+        if (stage == REFCOUNTS)
+            qcow2_walk(&pass, pass.refcounts, salvage_refcount_entry);
+        else
+            qcow2_walk(&pass, pass.l1, stage == L1 ? salvage_l1_entry : salvage_l2);
+        *lost_bytes += pass.lost_bytes;
+    }
+    return (struct qcow2_finding){QCOW2_SOUND, 0};
+}

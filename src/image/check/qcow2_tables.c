@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: ISC
+/* Reads tables, decodes their entries, and collects the findings. */
+
+#include "base/slice.h"
+#include "image/check/qcow2_pass.h"
+
+static bool contains(const struct qcow2_findings *findings, struct qcow2_finding finding)
+{
+    for (uint32_t i = 0; i < findings->count; i++)
+        if (findings->all[i].verdict == finding.verdict &&
+            findings->all[i].offset == finding.offset)
+            return true;
+    return false;
+}
+
+void qcow2_report(struct qcow2_pass *pass, enum qcow2_verdict verdict, uint64_t offset)
+{
+    struct qcow2_finding finding = {verdict, offset};
+
+    if (pass->in_snapshot)
+        pass->snapshot_damaged = true;
+    else if (pass->found.count < QCOW2_FINDINGS_MAX && !contains(&pass->found, finding) &&
+             (!pass->suspects || contains(pass->suspects, finding)))
+        pass->found.all[pass->found.count++] = finding;
+}
+
+bool qcow2_give_up(struct qcow2_pass *pass, enum qcow2_verdict verdict, uint64_t offset)
+{
+    qcow2_report(pass, verdict, offset);
+    pass->fatal = (struct qcow2_finding){verdict, offset};
+    return false;
+}
+
+static bool read_quietly(const struct qcow2_pass *pass, uint64_t offset, uint8_t *bytes,
+                         uint64_t size)
+{
+    for (uint64_t done = 0; done < size; done += QCOW2_READ_MAX) {
+        size_t part = size - done < QCOW2_READ_MAX ? (size_t)(size - done) : QCOW2_READ_MAX;
+        if (!pass->file->read(pass->file->context, offset + done, bytes + done, part))
+            return false;
+    }
+    return true;
+}
+
+bool qcow2_read(struct qcow2_pass *pass, uint64_t offset, uint8_t *bytes, uint64_t size)
+{
+    bool readable = read_quietly(pass, offset, bytes, size);
+    if (!readable)
+        qcow2_report(pass, QCOW2_UNREADABLE, offset);
+    return readable;
+}
+
+struct qcow2_cluster *qcow2_cluster_at(const struct qcow2_pass *pass, uint64_t offset)
+{
+    uint64_t number = offset >> pass->cluster_bits;
+    if (number == 0 || number >= pass->cluster_count || number << pass->cluster_bits != offset)
+        return NULL;
+    return &pass->clusters[number];
+}
+
+void qcow2_walk(struct qcow2_pass *pass, struct qcow2_table table, qcow2_visit_fn *visit)
+{
+    uint64_t per_cluster = pass->cluster_bytes / QCOW2_ENTRY_BYTES;
+
+    for (uint64_t first = 0; first < table.count; first += per_cluster) {
+        uint64_t count = table.count - first < per_cluster ? table.count - first : per_cluster;
+        uint64_t at = table.offset + first * QCOW2_ENTRY_BYTES;
+        if (!qcow2_read(pass, at, pass->outer, count * QCOW2_ENTRY_BYTES))
+            continue;
+
+        for (uint64_t i = 0; i < count; i++) {
+            uint64_t value = ppn_read_u64(pass->outer + i * QCOW2_ENTRY_BYTES);
+            visit(pass, (struct qcow2_entry){at + i * QCOW2_ENTRY_BYTES, first + i, value, 0});
+        }
+    }
+}
+
+static struct qcow2_entry l2_entry(const struct qcow2_pass *pass, uint64_t index)
+{
+    const uint8_t *bytes = pass->inner + index * pass->l2_entry_bytes;
+    struct qcow2_entry entry = {.value = ppn_read_u64(bytes)};
+
+    if (pass->features & QCOW2_EXTENDED_L2)
+        entry.subclusters = ppn_read_u64(bytes + QCOW2_ENTRY_BYTES);
+    return entry;
+}
+
+void qcow2_walk_l2(struct qcow2_pass *pass, struct qcow2_entry l1, qcow2_visit_fn *visit)
+{
+    uint64_t offset = qcow2_target(l1.value), count = qcow2_l2_entries(pass);
+    if (!qcow2_read(pass, offset, pass->inner, pass->cluster_bytes))
+        return;
+
+    for (uint64_t i = 0; i < count; i++) {
+        struct qcow2_entry entry = l2_entry(pass, i);
+        entry.at = offset + i * pass->l2_entry_bytes;
+        entry.index = l1.index * count + i;
+        if (entry.value != 0 || entry.subclusters != 0)
+            visit(pass, entry);
+    }
+}
+
+uint64_t qcow2_data_offset(const struct qcow2_pass *pass, uint64_t value)
+{
+    if (!(value & QCOW2_ENTRY_COMPRESSED))
+        return qcow2_target(value) & ~(pass->features & QCOW2_EXTENDED_L2 ? 0 : QCOW2_ENTRY_ZERO);
+
+    uint32_t offset_bits = 62 - (pass->cluster_bits - 8);
+    return value & ((UINT64_C(1) << offset_bits) - pass->cluster_bytes);
+}
+
+bool qcow2_l2_entry_valid(const struct qcow2_pass *pass, struct qcow2_entry entry)
+{
+    uint64_t offset = qcow2_data_offset(pass, entry.value);
+    uint64_t allocated = entry.subclusters & UINT32_MAX, zeroed = entry.subclusters >> 32;
+    bool copied = (entry.value & QCOW2_ENTRY_COPIED) != 0;
+
+    if (entry.value & QCOW2_ENTRY_COMPRESSED)
+        return !copied && entry.subclusters == 0 && qcow2_cluster_at(pass, offset);
+    if (offset == 0)
+        return !copied && allocated == 0;
+    return (allocated & zeroed) == 0 && qcow2_cluster_at(pass, offset);
+}
+
+struct qcow2_census qcow2_census(struct qcow2_pass *pass, uint64_t offset)
+{
+    struct qcow2_census census = {0};
+    if (!read_quietly(pass, offset, pass->inner, pass->cluster_bytes))
+        return (struct qcow2_census){.invalid = UINT32_MAX};
+
+    for (uint64_t i = 0; i < qcow2_l2_entries(pass); i++) {
+        struct qcow2_entry entry = l2_entry(pass, i);
+        if (!qcow2_l2_entry_valid(pass, entry)) {
+            census.invalid++;
+            continue;
+        }
+
+        const struct qcow2_cluster *data =
+            qcow2_cluster_at(pass, qcow2_data_offset(pass, entry.value));
+        census.valid += entry.value != 0;
+        if (data && (entry.value & QCOW2_ENTRY_COPIED)) {
+            census.exclusive++;
+            census.leaked += data->use == USE_LEAKED;
+        }
+    }
+    return census;
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: ISC
+/* ppn-check checks or salvages the metadata of a VM's disk (image/check/qcow2_check.h). It is a
+ * confined program, because a guest may have taken over the QEMU that wrote the disk. */
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "image/check/qcow2_check.h"
+#include "unpack/confine.h"
+#include "vm/disk/vm_check_protocol.h"
+#include "vm/job/vm_helper_child.h"
+
+enum { BLOCK = 4096, QUIET_S = 2 };
+
+static _Alignas(BLOCK) uint8_t buffer[QCOW2_READ_MAX + BLOCK];
+
+static _Noreturn void fail(void)
+{
+    perror("disk.qcow2");
+    _exit(1);
+}
+
+static struct stat status(void)
+{
+    struct stat about;
+    if (fstat(VM_CHECK_FD_DISK, &about) != 0)
+        fail();
+    return about;
+}
+
+static uint64_t file_size(void *context)
+{
+    (void)context;
+    return (uint64_t)status().st_size;
+}
+
+/* Timestamps are coarse, so only an old one is certain to change with the next write. */
+static uint64_t file_version(void *context)
+{
+    time_t changed = status().st_mtime;
+    (void)context;
+    return time(NULL) - changed >= QUIET_S ? (uint64_t)changed : 0;
+}
+
+/* Direct I/O reads the medium instead of the page cache, and is not affected by a bad sector
+ * nearby. It needs aligned requests. */
+static bool read_file(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    size_t skip = offset % BLOCK, length = (skip + size + BLOCK - 1) / BLOCK * BLOCK;
+    uint64_t end = file_size(context);
+    ssize_t got = pread(VM_CHECK_FD_DISK, buffer, length, (off_t)(offset - skip));
+
+    if (got < 0 && errno != EIO && errno != ENODATA && errno != EBADMSG && errno != EUCLEAN)
+        fail();
+    if (got < 0 || ((size_t)got < length && offset - skip + (size_t)got < end))
+        return false;
+
+    memset(buffer + got, 0, length - (size_t)got);
+    memcpy(bytes, buffer + skip, size);
+    return true;
+}
+
+static void write_file(void *context, uint64_t offset, uint64_t value)
+{
+    uint64_t stored = htobe64(value);
+    (void)context;
+
+    (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, 0);
+    if (pwrite(VM_CHECK_FD_DISK, &stored, sizeof(stored), (off_t)offset) != sizeof(stored))
+        fail();
+    (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, O_DIRECT);
+}
+
+static void *get_memory(void *context, size_t size)
+{
+    static void *memory;
+    (void)context;
+
+    free(memory);
+    memory = calloc(1, size);
+    return memory;
+}
+
+int main(int argc, char **argv)
+{
+    static const struct qcow2_file file = {.size = file_size,
+                                           .version = file_version,
+                                           .read = read_file,
+                                           .memory = get_memory,
+                                           .write = write_file};
+    struct vm_check_request request;
+    struct vm_check_answer answer = {0};
+    (void)argv;
+
+    vm_helper_begin(argc, &request, sizeof(request), VM_CHECK_PROTOCOL);
+    unpack_confine();
+    (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, O_DIRECT); /* not every file system has it */
+
+    struct qcow2_finding finding =
+        request.salvage ? qcow2_salvage(&file, &answer.lost_bytes) : qcow2_check(&file);
+    if (request.salvage && fdatasync(VM_CHECK_FD_DISK) != 0)
+        fail();
+
+    answer.verdict = finding.verdict;
+    answer.offset = finding.offset;
+    vm_helper_finish(&answer, sizeof(answer), "");
+}

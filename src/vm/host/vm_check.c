@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_check.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/log.h"
+#include "base/step.h"
+#include "image/check/qcow2_check.h"
+#include "vm/disk/vm_check_protocol.h"
+#include "vm/disk/vm_layer.h"
+#include "vm/disk/vm_snapshots.h"
+#include "vm/host/vm_damage.h"
+#include "vm/host/vm_keys.h"
+#include "vm/host/vm_scope.h"
+#include "vm/job/vm_helper.h"
+
+enum { IMG_CANNOT_CHECK = 1, IMG_CORRUPT = 2, IMG_LEAKS = 3 }; /* exit codes of qemu-img check */
+
+/* ---- the mark ---- */
+
+enum ppn_error vm_check_mark(const struct vm_host *host, const struct ppn_request_id *id,
+                             struct ppn_failure *failure)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance || !vm_damage_of(instance)->metadata)
+        return PPN_OK;
+
+    struct ppn_advice advice = PPN_NEXT(STATUS);
+    advice.cause = PPN_CAUSE_DISK_CORRUPT;
+    return ppn_fail_with(failure, PPN_ERROR_CORRUPT, advice,
+                         "the VM's disk is corrupt; for the ways to recover it, see {next}");
+}
+
+void vm_mark_corrupt(struct vm_instance *instance, const char *cause)
+{
+    if (vm_damage_of(instance)->metadata)
+        return;
+
+    ppn_log(PPN_LOG_ERROR, "disk-corrupt", "vm=%s cause=\"%s\"", instance->vm.record.config.name,
+            cause);
+    vm_damage_of(instance)->metadata = true;
+    vm_damage_changed(instance);
+}
+
+void vm_unmark_corrupt(struct vm_instance *instance)
+{
+    vm_damage_of(instance)->metadata = false;
+    vm_damage_changed(instance);
+}
+
+void vm_check_marked(struct vm_script *script)
+{
+    struct ppn_failure failure;
+    if (vm_check_mark(script->scope->host, &script->scope->id, &failure))
+        vm_script_fail_with(script, &failure);
+}
+
+static struct vm_instance *instance_of(const struct vm_script *script)
+{
+    return vm_instance_find(script->scope->host, &script->scope->id);
+}
+
+static void mark_and_fail(struct vm_script *script, const char *cause)
+{
+    struct vm_instance *instance = instance_of(script);
+    if (instance)
+        vm_mark_corrupt(instance, cause);
+    vm_check_marked(script);
+}
+
+/* ---- running ppn-check and qemu-img ---- */
+
+static const char *disk_path(const struct vm_script *script, char path[static OS_PATH_MAX])
+{
+    (void)snprintf(path, OS_PATH_MAX, "%s/%s", script->directory, vm_layer(0).file);
+    return path;
+}
+
+static uint64_t disk_inode(const struct vm_script *script)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    return stat(disk_path(script, path), &about) == 0 ? about.st_ino : 0;
+}
+
+static void on_answer(void *context, const void *bytes, const struct ppn_failure *failure,
+                      const char *words)
+{
+    struct vm_script *script = context;
+    struct vm_check_run *run = script->data;
+    struct vm_check_answer answer = {0};
+    (void)words;
+
+    if (bytes)
+        memcpy(&answer, bytes, sizeof(answer));
+    run->verdict = answer.verdict < QCOW2_VERDICTS ? answer.verdict : QCOW2_UNDECIDED;
+    run->offset = answer.offset;
+    run->lost_bytes += answer.lost_bytes;
+
+    script->helper = NULL;
+    vm_script_resume(script, failure);
+}
+
+static void stop_helper(struct vm_script *script)
+{
+    vm_helper_cancel(script->helper);
+    script->helper = NULL;
+}
+
+static void run_helper(struct vm_script *script, bool salvage)
+{
+    struct vm_check_run *run = script->data;
+    struct vm_check_request request = {VM_CHECK_PROTOCOL, salvage};
+    struct os_child_config child = {.input = ppn_slice(&request, sizeof(request)),
+                                    .fds = {{-1, VM_CHECK_FD_DISK}},
+                                    .fd_count = 1};
+    struct vm_helper_config config = {.loop = script->loop,
+                                      .name = "ppn-check",
+                                      .answer_size = sizeof(struct vm_check_answer),
+                                      .done = on_answer,
+                                      .context = script};
+    struct ppn_failure failure;
+
+    run->inode = disk_inode(script);
+    if (os_file_open_beneath(script->directory, vm_layer(0).file, salvage ? O_RDWR : O_RDONLY, 0,
+                             &child.fds[0].fd, &failure) ||
+        vm_helper_run(&config, &child, &script->helper, &failure))
+        vm_script_fail_with(script, &failure);
+    else
+        vm_script_suspend(script, stop_helper);
+    os_close(&child.fds[0].fd);
+}
+
+static void begin_run(struct vm_script *script)
+{
+    free(script->data);
+    script->data = calloc(1, sizeof(struct vm_check_run));
+    if (!script->data)
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static void run_img(struct vm_script *script, const struct vm_key *key, bool repair)
+{
+    char path[OS_PATH_MAX];
+    const char *image = key ? VM_IMG_CLEAR : VM_IMG_DISK;
+    struct vm_img_config config = {
+        .arguments = VM_IMG_ARGUMENTS("check", "-q", image, repair ? "-rall" : NULL),
+        .layers = {{.path = disk_path(script, path), .format = IMAGE_QCOW2, .writable = repair}},
+        .layer_count = 1,
+        .key = key};
+
+    vm_script_img(script, &config, repair ? IMG_CORRUPT : IMG_LEAKS);
+}
+
+/* With overlays or during `ppn encrypt`, disk.qcow2 alone is not the volume that the key opens. */
+static void run_img_inside(struct vm_script *script, bool repair)
+{
+    const struct vm_instance *instance = instance_of(script);
+    const struct vm_record *record = instance ? &instance->vm.record : NULL;
+    struct vm_key key;
+
+    script->exit_code = 0;
+    if (record && record->config.demand.encrypted && vm_record_uses(record) == 0 &&
+        vm_keys_have(instance->host, &record->config.lock, &key))
+        run_img(script, &key, repair);
+    sodium_memzero(&key, sizeof(key));
+}
+
+/* ---- checking ---- */
+
+static void check_tables(struct vm_script *script)
+{
+    run_helper(script, false);
+}
+
+/* A snapshot whose removal is unfinished also leaves tables without a reference. */
+static bool snapshots_changing(const struct vm_script *script)
+{
+    static struct vm_snapshots list;
+    return vm_snapshots_read(script->directory, &list, NULL) != PPN_OK || list.unchecked ||
+           vm_snapshots_unfinished(&list);
+}
+
+static void judge_tables(struct vm_script *script)
+{
+    const struct vm_check_run *run = script->data;
+    const char *text = qcow2_verdict_text((enum qcow2_verdict)run->verdict);
+    char cause[PPN_FAILURE_TEXT_MAX];
+
+    if (run->inode != disk_inode(script)) {
+        vm_script_go_to(script, check_tables);
+    } else if (run->verdict == QCOW2_UNDECIDED) {
+        vm_script_fail(script, PPN_ERROR_IO, "the VM's disk cannot be checked: %s", text);
+    } else if (run->verdict != QCOW2_SOUND &&
+               (run->verdict != QCOW2_LOST_TABLE || !snapshots_changing(script))) {
+        (void)snprintf(cause, sizeof(cause), "%s, at byte %" PRIu64 " of disk.qcow2", text,
+                       run->offset);
+        mark_and_fail(script, cause);
+    }
+}
+
+void vm_check_disk(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_check_marked, begin_run, check_tables, judge_tables,
+                                            NULL};
+    vm_script_call(script, steps);
+}
+
+static void check_inside(struct vm_script *script)
+{
+    run_img_inside(script, false);
+}
+
+static void try_check_inside(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {check_inside, NULL};
+    vm_script_attempt(script, steps);
+}
+
+/* The outer file has passed its check, so a volume that does not open has a damaged header. */
+static void judge_inside(struct vm_script *script)
+{
+    if (script->exit_code == IMG_CANNOT_CHECK || script->exit_code == IMG_CORRUPT)
+        mark_and_fail(script, "the metadata inside the encrypted volume is invalid");
+    else if (script->caught.code)
+        vm_script_fail_with(script, &script->caught);
+}
+
+void vm_check_inner(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {try_check_inside, judge_inside, NULL};
+    const struct vm_instance *instance = instance_of(script);
+
+    if (instance && !vm_damage_of(instance)->inner_accepted)
+        vm_script_call(script, steps);
+}
+
+/* ---- salvaging ---- */
+
+static void await_lock(struct vm_script *script)
+{
+    if (vm_process_alive(script->directory))
+        vm_script_wait(script, "another process is still using the VM's disk");
+}
+
+static void salvage_tables(struct vm_script *script)
+{
+    run_helper(script, true);
+}
+
+static void rebuild_refcounts(struct vm_script *script)
+{
+    run_img(script, NULL, true);
+}
+
+static void require_sound(struct vm_script *script)
+{
+    const struct vm_check_run *run = script->data;
+    if (run->verdict == QCOW2_SOUND)
+        return;
+
+    vm_script_fail_with(
+        script, PPN_ADVISED(PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
+                            "the VM's disk cannot be repaired, because %s. Start the VM from its "
+                            "replica, or restore a backup as a new VM; see {next}",
+                            qcow2_verdict_text((enum qcow2_verdict)run->verdict)));
+}
+
+void vm_salvage_metadata(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        await_lock,        begin_run,    salvage_tables, require_sound,
+        rebuild_refcounts, check_tables, require_sound,  NULL};
+    vm_script_call(script, steps);
+}
+
+static void repair_inside(struct vm_script *script)
+{
+    run_img_inside(script, true);
+}
+
+/* qemu-img leaves malformed entries in place, and they would fail every later check. */
+static void accept_inside(struct vm_script *script)
+{
+    struct vm_instance *instance = instance_of(script);
+    if (!instance)
+        return;
+
+    vm_damage_of(instance)->inner_accepted = script->exit_code == IMG_CORRUPT;
+    vm_damage_changed(instance);
+}
+
+void vm_salvage_inner(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {repair_inside, accept_inside, NULL};
+    vm_script_call(script, steps);
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_guard.h"
+
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "vm/host/vm_check.h"
+#include "vm/host/vm_scope.h"
+
+struct vm_guard {
+    struct vm_script script;
+    struct vm_scope scope;
+    void (*resume)(struct vm_instance *instance); /* NULL: no launch is waiting */
+    bool checked;                                 /* for the next launch */
+};
+
+void vm_guard_reset(struct vm_instance *instance)
+{
+    if (instance->guard)
+        vm_script_close(&instance->guard->script);
+    free(instance->guard);
+    instance->guard = NULL;
+}
+
+static bool open_guard(struct vm_instance *instance)
+{
+    vm_guard_reset(instance);
+    struct vm_guard *guard = instance->guard = calloc(1, sizeof(*guard));
+    if (!guard)
+        return false;
+
+    guard->scope = (struct vm_scope){.host = instance->host, .id = instance->vm.record.id};
+    vm_script_init(&guard->script, instance->host->loop, instance->directory, guard);
+    guard->script.scope = &guard->scope;
+    return true;
+}
+
+static void on_checked(void *context, const struct ppn_failure *failure)
+{
+    struct vm_instance *instance = context;
+    if (failure && failure->advice.cause != PPN_CAUSE_DISK_CORRUPT)
+        ppn_log(PPN_LOG_WARN, "disk-unchecked", "vm=%s cause=\"%s\"",
+                instance->vm.record.config.name, failure->text);
+
+    instance->guard->checked = true;
+    if (instance->guard->resume)
+        instance->guard->resume(instance);
+    else
+        vm_guard_reset(instance);
+}
+
+static void run(struct vm_instance *instance, vm_script_step *const *steps)
+{
+    vm_script_begin(&instance->guard->script,
+                    &(struct vm_plan){.steps = steps, .done = on_checked, .context = instance});
+}
+
+static bool launch_wanted(const struct vm_instance *instance)
+{
+    return instance->vm.record.want_running && !instance->vm.host_off;
+}
+
+bool vm_guard_begin_launch(struct vm_instance *instance, void (*resume)(struct vm_instance *))
+{
+    static vm_script_step *const steps[] = {vm_check_disk, vm_check_inner, NULL};
+    if (instance->vm.first_process || (instance->guard && instance->guard->checked) ||
+        !launch_wanted(instance) || !open_guard(instance))
+        return false;
+
+    instance->guard->resume = resume;
+    run(instance, steps);
+    return true;
+}
+
+bool vm_guard_delays_launch(const struct vm_instance *instance)
+{
+    const struct vm_guard *guard = instance->guard;
+    return guard && guard->resume && !guard->checked && launch_wanted(instance);
+}
+
+void vm_guard_trust(struct vm_instance *instance)
+{
+    if (open_guard(instance))
+        instance->guard->checked = true;
+}
+
+void vm_guard_check_in_background(struct vm_instance *instance)
+{
+    static vm_script_step *const steps[] = {vm_check_disk, NULL};
+    const struct vm_record *record = &instance->vm.record;
+
+    /* A VM that is about to start gets the check of its launch instead. */
+    if (record->status.state == PPN_VM_WAITING || instance->vm.process == VM_PROCESS_LAUNCHING)
+        return;
+    if (record->status.state != PPN_VM_TRASHED && !record->removing && open_guard(instance))
+        run(instance, steps);
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs the metadata checks (vm_check.h) that belong to a VM's own life: before each launch, and in
+ * the background after an unclean stop. For vm_instance.c. */
+
+#include <stdbool.h>
+
+struct vm_instance;
+
+/* Starts the check before a launch, unless that has already run or is not needed. If it returns
+ * true, the launch must wait until `resume` is called. */
+bool vm_guard_begin_launch(struct vm_instance *instance, void (*resume)(struct vm_instance *));
+/* Whether a launch that is still wanted is waiting for its check. */
+bool vm_guard_delays_launch(const struct vm_instance *instance);
+/* Lets the next launch skip its check, because the disk was checked when it arrived. */
+void vm_guard_trust(struct vm_instance *instance);
+void vm_guard_check_in_background(struct vm_instance *instance);
+/* Cancels any check, and forgets its result. */
+void vm_guard_reset(struct vm_instance *instance);

@@ -1,0 +1,62 @@
+// The ways to recover a VM whose disk is corrupt.
+import { useState } from "preact/hooks";
+import { followTask, path, request } from "../../api/client";
+import type { Task, Vm } from "../../api/types";
+import { href } from "../../lib/route";
+import { newId } from "../../lib/id";
+import { hasCopy } from "../../lib/states";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Button, Card, FormDialog, Note, TaskProgress, toast } from "../../ui";
+import { opened } from "../../ui/Advice";
+import { TakeoverDialog } from "../machines/TakeoverDialog";
+import type { VmDialog } from "./Power";
+
+export function StartFromReplica({ vm, onClose }: VmDialog) {
+  return <TakeoverDialog node={vm.node} only={vm} onClose={onClose} />;
+}
+
+export function StartAnyway({ vm, onClose }: VmDialog) {
+  const [task, setTask] = useState<Task>();
+  const start = async () => {
+    const begun = await request<{ task: Task }>("POST", path`/v1/vms/${vm.id}/start-anyway`, { id: newId() });
+    await followTask(begun.task, setTask);
+    toast({ warning: `${vm.name} is starting. Check its files, because some may be damaged or missing.` });
+  };
+
+  return (
+    <FormDialog title={`Start ${vm.name} from its corrupt disk?`} action="Accept the damage and start" danger onClose={onClose} onSubmit={start}>
+      <p>PPN repairs the disk as far as it can, and permanently discards the parts that it cannot repair. This may be most of the data.</p>
+      {hasCopy(vm) && <Note tone="warn">The replica will be updated from this disk. Starting from the replica is usually safer.</Note>}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+export function CorruptDisk({ vm }: { vm: Vm }) {
+  const { operate } = useMay();
+  const corrupt = usePool().status?.problems?.some(({ code, subject }) => code === "disk-corrupt" && subject.name === vm.name);
+  if (!corrupt) return null;
+
+  // The frame owns these dialogs, because this card disappears before they finish.
+  const actions = operate && (
+    <>
+      {hasCopy(vm) && (
+        <Button small kind="primary" onClick={() => opened.set({ dialog: "start-from-replica", subject: vm.id })}>
+          Start from the replica
+        </Button>
+      )}
+      <Button small onClick={() => opened.set({ dialog: "start-anyway", subject: vm.id })}>
+        Start anyway
+      </Button>
+    </>
+  );
+  return (
+    <Card title="The disk is corrupt" actions={actions}>
+      <p>
+        PPN does not start, replicate or back up this disk, so that the damage cannot spread. You can also{" "}
+        <a href={href("backups")}>restore a backup</a>.
+      </p>
+    </Card>
+  );
+}
