@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(daemon_api SOURCES ${sources}
-    LINK ppn_app ppn_backup ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_problem ppn_problem_json ppn_sealing ppn_usb ppn_node_mesh)
+    LINK ppn_app ppn_backup ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_problem ppn_problem_json ppn_scrub ppn_sealing ppn_usb ppn_node_mesh)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}
@@ -8,6 +8,6 @@ ppn_library(node SOURCES ${sources}
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)
-add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-files ppn-confine ppn-freeze ppn-backup ppn-check ppn-sums ppn-flatten ppn-stream ppn-log-send ppn-log-store)
+add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-files ppn-confine ppn-freeze ppn-backup ppn-check ppn-sums ppn-scrub ppn-flatten ppn-stream ppn-log-send ppn-log-store)
 set_target_properties(ppn-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-node RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

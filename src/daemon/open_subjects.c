@@ -29,6 +29,7 @@
 #include "node/vms/spawn/spawn_origin.h"
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
+#include "scrub/scrubs.h"
 #include "upgrade/upgrade.h"
 #include "usb/devices.h"
 #include "vm/host/vm_conversion.h"
@@ -104,6 +105,12 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
     if (node->snapshot_expiry == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_replicas_open(flows, &flows->replicas, failure);
+}
+
+static enum ppn_error open_scrubs(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.scrubs = node_scrubs_open(&node->flows);
+    return node->flows.scrubs ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
 static void write_history(void *context, struct retention_entry *done)
@@ -231,7 +238,7 @@ static open_fn *const openers[] = {
     open_takeovers, open_backups, open_state_keys, open_upgrade,
     open_alerts,    open_metrics, open_people,     open_https,
     open_vpn,       open_devices, open_updates,    open_usb_devices,
-    NULL,
+    open_scrubs,    NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -289,6 +296,8 @@ void node_close_subjects(struct node *node)
     node->flows.clones = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;
+    node_scrubs_close(node->flows.scrubs);
+    node->flows.scrubs = NULL;
     node_takeovers_close(node->flows.takeovers);
     node->flows.takeovers = NULL;
     node_snapshot_expiry_close(node->snapshot_expiry);

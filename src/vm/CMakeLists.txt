@@ -3,6 +3,7 @@ file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packe
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
 ppn_core(write_log SOURCES write_log/core/write_log_record.c write_log/core/write_log_scan.c
     write_log/core/write_log_sender.c LINK ppn_base)
+ppn_library(scrub_table SOURCES scrub/table/scrub_table.c LINK ppn_vm ppn_os PkgConfig::SODIUM)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c arrival/*.c migrate/*.c increment/*.c replica/*.c
     stream/vm_stream_job.c write_log/vm_*.c scrub/vm_*.c)
@@ -10,7 +11,7 @@ list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
 list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|check_main|sums_main|flatten_main|helper_child)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
-    LINK ppn_vm ppn_vm_json ppn_vm_key ppn_qcow2_check ppn_image ppn_host ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
+    LINK ppn_vm ppn_scrub_table ppn_vm_json ppn_vm_key ppn_qcow2_check ppn_image ppn_host ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
 ppn_starts_helpers(job/vm_img.c job/vm_helper.c guest/vm_freeze.c job/vm_sidecar.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
@@ -34,11 +35,11 @@ ppn_library(vm_stream SOURCES stream/vm_nbd_server.c stream/vm_stream.c stream/v
 ppn_library(vm_confined SOURCES job/vm_helper_child.c ../unpack/confine.c LINK PkgConfig::SECCOMP)
 
 add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c)
-target_link_libraries(ppn-sums PRIVATE ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_os_sha256 PkgConfig::SODIUM)
+target_link_libraries(ppn-sums PRIVATE ppn_scrub_table ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_os_sha256 PkgConfig::SODIUM)
 add_executable(ppn-flatten disk/vm_flatten_main.c)
 target_link_libraries(ppn-flatten PRIVATE ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_os_sha256 PkgConfig::SODIUM)
-add_executable(ppn-stream stream/vm_stream_main.c stream/vm_stream_export.c)
-target_link_libraries(ppn-stream PRIVATE ppn_vm_confined ppn_vm_stream PkgConfig::NBD)
+add_executable(ppn-stream stream/vm_stream_main.c stream/vm_stream_export.c stream/vm_stream_verify.c)
+target_link_libraries(ppn-stream PRIVATE ppn_scrub_bitmap ppn_vm_confined ppn_vm_stream PkgConfig::NBD)
 set_target_properties(ppn-sums ppn-flatten ppn-stream PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums ppn-flatten ppn-stream RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 
@@ -52,6 +53,12 @@ add_executable(ppn-log-send write_log/send/log_send_main.c)
 target_link_libraries(ppn-log-send PRIVATE ppn_log_send_nbd ppn_vm_confined ppn_write_log)
 set_target_properties(ppn-log-send PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-log-send RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
+
+ppn_library(scrub_bitmap SOURCES scrub/table/scrub_bitmap.c LINK ppn_scrub_table PkgConfig::NBD)
+add_executable(ppn-scrub scrub/helper/scrub_main.c scrub/helper/scrub_scan.c increment/vm_checksums.c)
+target_link_libraries(ppn-scrub PRIVATE ppn_vm_confined ppn_vm_chain ppn_scrub_bitmap)
+set_target_properties(ppn-scrub PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS ppn-scrub RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 
 ppn_library(log_file SOURCES write_log/store/log_file.c LINK ppn_write_log ppn_os)
 add_executable(ppn-log-store write_log/store/log_store_main.c write_log/store/log_probe.c write_log/store/log_receive.c

@@ -190,6 +190,15 @@ static const uint8_t *entry_at(const struct layer *layer, struct page *page, uin
     return page->size > 0 ? page->bytes + (offset - start) : NULL;
 }
 
+/* Counts the subclusters after this one that are in the same state, and so can be read with it. */
+static uint64_t alike_after(uint64_t map, uint64_t part)
+{
+    uint64_t state = 1 | UINT64_C(1) << (1 << SUBCLUSTER_BITS), next = part + 1;
+    while (next < 1 << SUBCLUSTER_BITS && ((map >> next ^ map >> part) & state) == 0)
+        next++;
+    return next - part - 1;
+}
+
 static struct run run_of_entry(const struct layer *layer, const uint8_t *bytes, uint64_t offset)
 {
     uint64_t entry = ppn_read_u64(bytes), cluster = entry & QCOW2_ENTRY_OFFSET;
@@ -205,7 +214,7 @@ static struct run run_of_entry(const struct layer *layer, const uint8_t *bytes, 
         data = ((map >> part) & 1) != 0;
         zeros = ((map >> (part + (1 << SUBCLUSTER_BITS))) & 1) != 0;
         if (map != 0)
-            run.size = rest_of(offset, bits);
+            run.size = rest_of(offset, bits) + (alike_after(map, part) << bits);
     }
     if (data && (zeros || cluster == 0 || low_bits(cluster, layer->cluster_bits) != 0))
         run.kind = DAMAGED;
@@ -269,6 +278,19 @@ struct vm_chain_cover vm_chain_cover(struct vm_chain *chain, uint64_t offset, si
         done += ppn_min(run.size, size - done);
     }
     return cover;
+}
+
+uint64_t vm_chain_locate(struct vm_chain *chain, uint64_t offset, size_t size)
+{
+    struct run run = run_at(&chain->layers[0], offset);
+    return run.kind == DATA && run.size >= size ? run.where : 0;
+}
+
+bool vm_chain_shares(struct vm_chain *a, struct vm_chain *b, uint64_t offset, size_t size)
+{
+    struct run one = run_at(&a->layers[0], offset), other = run_at(&b->layers[0], offset);
+    return one.kind == other.kind && one.kind != DAMAGED && ppn_min(one.size, other.size) >= size &&
+           (one.kind == BELOW || one.kind == ZEROS || one.where == other.where);
 }
 
 /* The packed length is known only in sectors, so other bytes may follow the stream. */

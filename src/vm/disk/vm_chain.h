@@ -31,6 +31,9 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
 enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t count,
                                  struct vm_chain **chain, struct ppn_failure *failure) PPN_CHECK;
 
+/* Makes these descriptors read the medium instead of the page cache, if their file system can. */
+void vm_chain_bypass_cache(int first_fd, uint32_t count);
+
 /* Makes the top layer, a qcow2, show its internal snapshot of this name, with the size that the disk
  * had then. False: there is none, or its entry is damaged. */
 bool vm_chain_use_snapshot(struct vm_chain *chain, const char *name);
@@ -48,6 +51,11 @@ struct vm_chain_cover {
     bool data; /* it has data, not only zero clusters */
 };
 struct vm_chain_cover vm_chain_cover(struct vm_chain *chain, uint64_t offset, size_t size);
+
+/* Returns where the top layer's file has this range as plain data in one piece, or else 0. */
+uint64_t vm_chain_locate(struct vm_chain *chain, uint64_t offset, size_t size);
+/* Whether two states of one qcow2 file, such as snapshots, store this range in the same place. */
+bool vm_chain_shares(struct vm_chain *a, struct vm_chain *b, uint64_t offset, size_t size);
 
 /* Reads through the layers from `first_layer` down. Beyond the disk are zeros. False: a table is
  * damaged, a file is cut off, or the reader failed. */

@@ -20,6 +20,7 @@
 #include "vm/host/vm_base_image.h"
 #include "vm/host/vm_check.h"
 #include "vm/host/vm_conversion_files.h"
+#include "vm/host/vm_damage.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
@@ -208,6 +209,7 @@ static void reconcile(struct vm_instance *instance)
         return;
     if (instance->files == VM_FILES_NEW) {
         instance->files = VM_FILES_OLD; /* for the next conversion */
+        vm_damage_replaced(instance);
         instance->snapshot_bytes = vm_snapshots_held_bytes(instance->directory);
         vm_instance_event(instance, VM_EVENT_ENCRYPT, NULL);
     } else if (instance->files == VM_FILES_OLD && vm_instance_written(instance)) {

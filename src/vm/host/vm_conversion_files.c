@@ -22,6 +22,7 @@
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_tpm_recode.h"
+#include "vm/scrub/table/scrub_table.h"
 #include "vm/secret/vm_seed_crypt.h"
 
 enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };
@@ -207,7 +208,8 @@ static bool set_aside_rest(void *context, const char *name)
 {
     static const char *const names[] = {"console.log", VM_LEGACY_SEED, VM_TPM_LAST, VM_TPM_FOLDER,
                                         VM_PACK_FILE};
-    bool plain = strncmp(name, VM_INCREMENT_PREFIX, strlen(VM_INCREMENT_PREFIX)) == 0;
+    bool plain = strncmp(name, VM_INCREMENT_PREFIX, strlen(VM_INCREMENT_PREFIX)) == 0 ||
+                 strncmp(name, SCRUB_FILE_PREFIX, strlen(SCRUB_FILE_PREFIX)) == 0;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         plain |= strcmp(name, names[i]) == 0;
     return !plain || set_aside(context, name);

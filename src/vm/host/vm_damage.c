@@ -32,6 +32,8 @@ static const struct ppn_field rows[] = {
     {FIELD(started_unix_ms, NUMBER), .max = INT64_MAX},
     {FIELD(scrub_snapshot, BYTES)},
     {FIELD(scrub_block, NUMBER), .max = UINT32_MAX},
+    {FIELD(lacks_checksums, BOOL)},
+    {FIELD(pausing, BOOL)},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
@@ -198,10 +200,48 @@ void vm_damage_changed(struct vm_instance *instance)
     store_changes(file, NULL);
 }
 
-void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes)
+uint64_t vm_damage_disk_bytes(const struct vm_instance *instance)
 {
     const struct ppn_vm_config *config = &instance->vm.record.config;
-    uint64_t size = ppn_vm_file_bytes(config, config->demand.disk_bytes);
+    return ppn_vm_file_bytes(config, config->demand.disk_bytes);
+}
+
+const struct ppn_failure *vm_damage_failure(const struct vm_instance *instance,
+                                            struct ppn_failure *failure)
+{
+    const struct ppn_damage_status *status = &instance->vm.damage;
+    struct ppn_advice advice = PPN_NEXT(SCRUB_ACCEPT, instance->vm.record.config.name);
+    char ranges[SCRUB_RANGES_TEXT];
+
+    advice.cause = PPN_CAUSE_DISK_DAMAGED;
+    scrub_ranges_text(&vm_damage_of(instance)->ranges, ranges);
+    if (status->lost_bytes > 0)
+        return ppn_advised(failure, PPN_ERROR_CORRUPT, advice,
+                           "the disk is damaged in %s, and no verified copy exists; restore a "
+                           "backup, or continue with {next}", ranges);
+    if (status->undecided_bytes > 0)
+        return ppn_advised(failure, PPN_ERROR_CORRUPT, advice,
+                           "the disk and its replica differ in %s, and PPN cannot tell which is "
+                           "right; nothing was changed. Keep the disk's data with {next}", ranges);
+    if (status->pending_bytes > 0)
+        return ppn_advised(failure, PPN_ERROR_CORRUPT, PPN_CAUSE(DISK_DAMAGED),
+                           "the disk is damaged in %s, and is waiting for a repair from its replica", ranges);
+    return NULL;
+}
+
+void vm_damage_replaced(struct vm_instance *instance)
+{
+    struct scrub_ranges *ranges = &vm_damage_of(instance)->ranges;
+
+    for (uint32_t i = 0; i < ranges->count; i++)
+        ranges->at[i].state = SCRUB_SUSPECT;
+    if (ranges->count > 0)
+        vm_damage_changed(instance);
+}
+
+void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes)
+{
+    uint64_t size = vm_damage_disk_bytes(instance);
     struct vm_damage *damage = vm_damage_of(instance);
 
     if (bytes == 0 || offset >= size) {

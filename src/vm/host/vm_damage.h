@@ -33,6 +33,8 @@ struct vm_damage {
     int64_t started_unix_ms;             /* of an unfinished scrub, or 0 */
     struct ppn_request_id scrub_snapshot; /* the snapshot that it is reading; zero: the disk */
     uint32_t scrub_block;                /* where it continues */
+    bool lacks_checksums;                /* the source table was lost, so a scrub is due */
+    bool pausing;                        /* a repair may have paused the guest */
 };
 
 /* Never NULL, and valid for as long as the instance. After a change, call vm_damage_changed. */
@@ -46,6 +48,14 @@ bool vm_damage_stored(const struct vm_instance *instance);
  * examined, and a repair begins automatically. With `bytes` 0 the place is unknown, and the whole
  * disk is searched. */
 void vm_scrub_suspect(struct vm_instance *instance, uint64_t offset, uint64_t bytes);
+
+/* The virtual size of disk.qcow2. */
+uint64_t vm_damage_disk_bytes(const struct vm_instance *instance);
+/* Describes the damaged ranges, with the cause DISK_DAMAGED. Returns NULL if there are none. */
+const struct ppn_failure *vm_damage_failure(const struct vm_instance *instance,
+                                            struct ppn_failure *failure);
+/* Call it when the disk has got other content, as by a revert. Its damaged ranges are examined anew. */
+void vm_damage_replaced(struct vm_instance *instance);
 
 /* Reads the record in a VM's folder, and blocks. Without a usable file, the record is empty. */
 void vm_damage_read(const char *directory, struct vm_damage *damage);

@@ -96,6 +96,8 @@ static void on_paused(void *context, const char *why, bool disk_full)
 {
     struct vm_instance *instance = context;
     struct vm_event event = {.kind = VM_EVENT_PAUSED, .text = why, .disk_full = disk_full};
+    if (vm_damage_of(instance)->pausing && !disk_full)
+        return; /* the repair resumes the guest in a moment */
     tell(instance, &event);
 }
 
@@ -322,6 +324,8 @@ static bool pends(const struct vm_instance *instance, enum vm_update_kind kind)
 static bool may_carry(const struct vm_instance *instance, enum vm_update_kind kind)
 {
     if (instance->merging && (kind == VM_UPDATE_CONTINUE || kind == VM_UPDATE_LAUNCH))
+        return false;
+    if (vm_damage_of(instance)->pausing && kind == VM_UPDATE_CONTINUE)
         return false;
     /* A launch that nobody wants any more does not wait: it fails. */
     if (instance->fenced && kind == VM_UPDATE_LAUNCH && instance->vm.record.want_running &&

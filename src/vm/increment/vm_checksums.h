@@ -121,6 +121,10 @@ struct vm_checksums_config {
     struct ppn_duration slice; /* stop after about this time; 0: run to the end */
     struct ppn_hash base_hash; /* unless zero, the expected SHA-256 of the last layer */
     bool background;           /* with the lowest priority for CPU and disk */
+    bool direct;               /* read the medium, and leave the page cache alone */
+    /* Unless NULL, this source table (vm/scrub/table/scrub_table.h) gets its missing checksums. */
+    const struct scrub_access *source;
+    int source_fd;
     vm_checksums_done_fn *done;
     void *context;
 };

@@ -120,6 +120,9 @@ static void fill_request(const struct vm_checksums_config *config,
     if (config->snapshot)
         (void)ppn_text_copy(request->snapshot, sizeof(request->snapshot), config->snapshot);
     request->base_hash = config->base_hash;
+    request->direct = config->direct;
+    if (config->source && config->block_bits == SCRUB_BLOCK_BITS)
+        request->source = *config->source;
 }
 
 enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct vm_checksums **out,
@@ -140,6 +143,9 @@ enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct
     uint32_t own = child.fd_count;
     if (config->data_fd > 0)
         child.fds[child.fd_count++] = (struct os_child_fd){config->data_fd, VM_CHECKSUMS_FD_DATA};
+    else if (request.source.present)
+        child.fds[child.fd_count++] =
+            (struct os_child_fd){config->source_fd, VM_CHECKSUMS_FD_SOURCE};
     struct vm_helper_config helper = {.loop = config->loop,
                                       .name = "ppn-sums",
                                       .answer_size = sizeof(struct vm_checksums_answer),

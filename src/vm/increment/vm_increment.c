@@ -169,6 +169,8 @@ static uint32_t free_slot(const struct vm_increment_round *consumer)
             continue;
         if (session->off || !(session->exported || session->checksums) || job == job_for(consumer))
             return VM_INCREMENT_ROUNDS_MAX;
+        if (vm_session_writes_table(session->consumer) && vm_session_writes_table(consumer->name))
+            return VM_INCREMENT_ROUNDS_MAX;
         used |= 1u << session->slot;
     }
     return (uint32_t)__builtin_ctz(~used);
@@ -321,9 +323,9 @@ static void on_done(void *context, const struct ppn_failure *failure)
          again = consumer && failure && tries_again(job, why.code);
     if (why.code == PPN_ERROR_NOT_FOUND) /* it would wrongly mean that the VM is gone */
         why.code = PPN_ERROR_IO;
-    if (session->off)
+    if (session->off && !session->modifies)
         note_stamps(job, stamp_of(instance),
-                    takes && consumer && !failure &&
+                    takes && consumer && !failure && !session->request.visit &&
                         increment.outcome != VM_INCREMENT_UNKNOWN_POINT);
     if (takes && (failure || !consumer))
         delete_files(increments->host, &session->scope.id, session->consumer);
@@ -603,11 +605,17 @@ enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_
     return vm_session_send(&job->session, fd, failure);
 }
 
+bool vm_increment_is_visited(const struct vm_host *host, const struct ppn_request_id *vm)
+{
+    const struct vm_increment_round *scrub = find_consumer(host->increments, vm, VM_INCREMENT_SCRUB);
+    return scrub && job_for(scrub);
+}
+
 bool vm_increment_backs_up(const struct vm_host *host, const struct ppn_request_id *vm)
 {
     for (const struct job *job = host->increments->jobs; job; job = job->next)
         if (job->takes && ppn_request_id_equal(&job->session.scope.id, vm) &&
-            strcmp(job->session.consumer, VM_INCREMENT_REPLICA) != 0)
+            !vm_session_writes_table(job->session.consumer))
             return true;
     return false;
 }

@@ -37,6 +37,7 @@
  *   QEMU is killed, or the power fails     UNKNOWN_POINT
  *   revert, move, takeover                 UNKNOWN_POINT, but see vm_departure_track
  *   snapshot, resize, move, start, stop    the round begins again by itself; once TAKEN, it is LOST
+ *   a block is unreadable or has decayed   LOST with the cause DISK_DAMAGED, and a repair begins
  *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
 
 #include <stdbool.h>
@@ -49,9 +50,11 @@
 
 struct vm_host;
 struct vm_increment_round;
+struct vm_script;
 struct vm_stream_result;
 
 #define VM_INCREMENT_REPLICA "replica" /* the consumer that is the VM's replica */
+#define VM_INCREMENT_SCRUB   "scrub"   /* the one that scrubs and repairs the disk (vm/scrub) */
 
 enum {
     VM_INCREMENT_CONSUMER_MAX = 63,     /* letters, digits, '-', '_' and '.' */
@@ -124,6 +127,9 @@ struct vm_increment_request {
     vm_increment_done_fn *done;
     void *context;
 
+    /* Unless NULL, the round takes no increment, and runs these steps (vm_increment_session.h). */
+    void (*const *visit)(struct vm_script *script);
+
     /* The rest is for a stream. Without `on_event` the increment is a file. */
     vm_increment_event_fn *on_event;
     /* With CHANGES or DIFFERENCES, unless 0: the consumer has got slices up to this offset, and
@@ -148,7 +154,8 @@ enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_
                                  const char *consumer, int fd,
                                  struct ppn_failure *failure) PPN_CHECK;
 
-/* Whether a round is under way for another consumer than the replica. */
+bool vm_increment_is_visited(const struct vm_host *host, const struct ppn_request_id *vm);
+/* Whether a round is under way for a backup. */
 bool vm_increment_backs_up(const struct vm_host *host, const struct ppn_request_id *vm);
 
 /* Ends the consumer's last increment, delivered or not, and deletes its files. It returns quickly. */

@@ -14,9 +14,11 @@
 #include "base/retry.h"
 #include "os/os_file.h"
 #include "os/os_stream.h"
+#include "vm/host/vm_damage.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_control.h"
 #include "vm/json/vm_json.h"
+#include "vm/scrub/table/scrub_bitmap.h"
 
 #define SERVER_SOCKET "export.sock"
 #define SERVER_FD     "export"
@@ -44,7 +46,10 @@ static void describe(struct vm_script *script)
                                         .base_depth = flat ? 0 : BASE_DEPTH,
                                         .base_bytes = flat ? 0 : session->base_bytes,
                                         .slice = request->slice,
-                                        .halves = request->halves};
+                                        .halves = request->halves,
+                                        .table = session->table.access,
+                                        .table_fd = session->table.fd};
+    source->resyncs_replica = source->table.writes && request->kind == VM_INCREMENT_DIFFERENCES;
     /* A QEMU that has been restarted meanwhile must not have an export of the same name. */
     ppn_request_id_text(&session->increment.point, source->name);
     if (!session->source[0])
@@ -56,9 +61,11 @@ static void describe(struct vm_script *script)
 static json_t *export_options(const struct vm_session *session)
 {
     const struct vm_stream_source *source = &session->stream_source;
+    const char *changes = source->bitmap[0] ? source->bitmap : NULL;
+    const char *table = session->table.access.present ? SCRUB_BITMAP_TABLE : NULL;
     return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o*}", "type", "nbd", "id", session->names.target,
                      "node-name", session->names.target, "name", source->name, "allocation-depth",
-                     true, "bitmaps", source->bitmap[0] ? json_pack("[s]", source->bitmap) : NULL);
+                     true, "bitmaps", json_pack("[s*, s*]", changes, table));
 }
 
 static void try_export(struct vm_script *script)
@@ -114,7 +121,7 @@ static void add_export(struct vm_script *script)
     vm_script_command(script, "block-export-add", export_options(script->owner));
 }
 
-static void open_export(struct vm_script *script)
+void vm_session_open_export(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {try_export,   stop_server, pass_server,
                                             start_server, add_export,  NULL};
@@ -137,7 +144,7 @@ static void serve(struct vm_script *script)
 
 void vm_session_export(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {describe, open_export, serve, NULL};
+    static vm_script_step *const steps[] = {describe, vm_session_open_export, serve, NULL};
     vm_script_call(script, steps);
 }
 
@@ -191,10 +198,30 @@ void vm_session_stop_sending(struct vm_session *session)
     close_fd(&session->server_fd);
 }
 
+/* Records what the sender could not read or verify, and returns the failure for the consumer. */
+static const struct ppn_failure *report_damage(const struct vm_session *session,
+                                               const struct vm_stream_result *result,
+                                               struct ppn_failure *failure)
+{
+    struct vm_instance *instance = vm_instance_find(session->scope.host, &session->scope.id);
+
+    if (instance)
+        vm_scrub_suspect(instance, result->damaged_offset, result->damaged_bytes);
+    if (instance && vm_damage_failure(instance, failure))
+        return failure;
+    return ppn_advised(failure, PPN_ERROR_CORRUPT, PPN_CAUSE(DISK_DAMAGED),
+                       "the VM's disk cannot be read");
+}
+
 static void on_sent(void *context, const struct vm_stream_result *result,
                     const struct ppn_failure *failure)
 {
     struct vm_session *session = context;
+    struct ppn_failure damage;
+    if (result->table_failed)
+        vm_session_discard_table(session);
+    if (failure && failure->code == PPN_ERROR_CORRUPT)
+        failure = report_damage(session, result, &damage);
     end_handshake(session);
     session->idle_since = os_now(session->script.loop);
     if (failure && failure->code == PPN_ERROR_CLOSED) {
@@ -249,6 +276,13 @@ static int connect_to_server(int folder)
         return fd;
     close(fd);
     return -1;
+}
+
+int vm_session_dial_export(const struct vm_script *script)
+{
+    int folder = open_folder(script), fd = connect_to_server(folder);
+    os_close(&folder);
+    return fd;
 }
 
 enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_failure *failure)

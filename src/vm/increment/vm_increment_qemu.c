@@ -15,10 +15,7 @@
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_output.h"
 
-enum {
-    QUIT_S = 30, /* time for QEMU to store the bitmaps, which a kill would lose */
-    REMOVALS_MAX = 8 * VM_INCREMENT_CONSUMERS_MAX
-};
+enum { QUIT_S = 30 }; /* time for QEMU to store the bitmaps, which a kill would lose */
 
 /* The first slot has the names that 0.3.0 used, and may have left behind. */
 struct vm_session_names vm_session_names(uint32_t slot)
@@ -209,7 +206,7 @@ static void remove_one(struct vm_script *script)
     if (!has_leftovers(script, names) && !stale)
         return;
     vm_script_go_to(script, vm_block_query_nodes);
-    if (++session->removals > REMOVALS_MAX)
+    if (++session->removals > VM_SESSION_REMOVALS_MAX)
         vm_script_fail(script, PPN_ERROR_IO, "the VM's disk has too many bitmaps");
     else if (vm_session_node(script, names->target))
         vm_script_call(script, job);

@@ -79,6 +79,7 @@ static void run_checksums(struct vm_script *script)
         return;
     }
     enum ppn_error error = read_bits(session->checksums_path, &session->checksum_bits, &failure);
+    const struct scrub_access *own = &session->table.access;
     struct vm_checksums_config config = {.loop = script->loop,
                                          .layers = {{.path = disk, .format = IMAGE_QCOW2},
                                                     {.path = image.path, .format = image.format}},
@@ -86,6 +87,8 @@ static void run_checksums(struct vm_script *script)
                                          .block_bits = session->checksum_bits,
                                          .table = session->checksums_path,
                                          .list = list,
+                                         .source = own->writes ? own : NULL,
+                                         .source_fd = session->table.fd,
                                          .done = on_checksums,
                                          .context = session};
     if (error || vm_checksums_run(&config, &session->checksums, &failure))
@@ -130,14 +133,28 @@ static const char *marks_of(const struct vm_script *script)
 
 static void open_marks(struct vm_script *script)
 {
-    vm_block_add(script,
-                 json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name", marks_of(script),
-                           "size", (json_int_t)vm_session_of(script)->increment.disk_bytes));
+    vm_block_add_null(script, marks_of(script), vm_session_of(script)->increment.disk_bytes);
 }
 
 static void record_marks(struct vm_script *script)
 {
     vm_block_add_bitmap(script, marks_of(script), marks_of(script), VM_INCREMENT_BLOCK_MIN);
+}
+
+void vm_session_open_marks(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {open_marks, record_marks, NULL};
+    vm_script_call(script, steps);
+}
+
+void vm_session_mark(struct vm_script *script, uint64_t offset, uint64_t bytes)
+{
+    uint64_t rest = vm_session_of(script)->increment.disk_bytes - offset;
+    char command[64];
+
+    (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset,
+                   bytes < rest ? bytes : rest);
+    vm_block_io(script, marks_of(script), command);
 }
 
 static bool differs(const uint8_t *bits, uint64_t block)
@@ -150,7 +167,6 @@ static void mark_next(struct vm_script *script)
     struct vm_session *session = script->owner;
     const uint8_t *bits = (const uint8_t *)script->text;
     uint64_t blocks = blocks_of(session), first = session->next_block;
-    char command[64];
     while (first < blocks && !differs(bits, first))
         first = bits[first / 8] != 0 ? first + 1 : (first | 7) + 1;
     if (first >= blocks)
@@ -164,9 +180,8 @@ static void mark_next(struct vm_script *script)
         (end == blocks ? session->increment.disk_bytes : end << session->checksum_bits) - offset;
     session->next_block = end;
     session->marked_bytes += bytes;
-    (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset, bytes);
     vm_script_again(script);
-    vm_block_io(script, marks_of(script), command);
+    vm_session_mark(script, offset, bytes);
 }
 
 /* qemu-io reports no errors to the monitor, so this checks the number of marked bytes instead. */
@@ -184,7 +199,7 @@ static void merge_marks(struct vm_script *script)
 void vm_session_compare(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        record,       flush,     run_checksums,        load_list,   open_marks,
-        record_marks, mark_next, vm_block_query_nodes, merge_marks, NULL};
+        vm_session_open_table, record, flush, run_checksums, load_list, vm_session_open_marks,
+        mark_next, vm_block_query_nodes, merge_marks, NULL};
     vm_script_call(script, steps);
 }

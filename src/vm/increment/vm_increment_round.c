@@ -367,6 +367,12 @@ static void thaw(struct vm_script *script)
     vm_freeze_end(&session->freeze, on_thawed);
 }
 
+static void open_table(struct vm_script *script)
+{
+    if (streams(script->owner))
+        vm_session_open_table(script);
+}
+
 static void start_job(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -386,6 +392,8 @@ static void start_job(struct vm_script *script)
                                                                    : "top";
     uint32_t granularity =
         vm_bitmap_granularity(session->increment.disk_bytes, session->request.block_bytes);
+    json_t *actions =
+        streams(session) ? vm_session_table_actions(script, session->table.access.writes) : NULL;
     vm_block_backup(script,
                     &(struct vm_block_backup){.job = session->names.target,
                                               .device = VM_INCREMENT_NODE,
@@ -397,7 +405,8 @@ static void start_job(struct vm_script *script)
                                               .next_bitmap = name,
                                               .granularity = granularity,
                                               .copied_bitmap = streams(session) ? source : NULL,
-                                              .copy = VM_INCREMENT_CHANGES_BITMAP});
+                                              .copy = VM_INCREMENT_CHANGES_BITMAP,
+                                              .actions = actions});
 }
 
 static void await_job(struct vm_script *script)
@@ -419,7 +428,7 @@ static void begin_closing(struct vm_script *script)
 static void deliver(struct vm_script *script)
 {
     static vm_script_step *const stream[] = {keep_points, vm_session_export, begin_closing,
-                                             vm_session_clean, NULL};
+                                             vm_session_commit_table, vm_session_clean, NULL};
     static vm_script_step *const file[] = {await_job,    keep_points,      begin_closing,
                                            flush_target, vm_session_clean, take_target_back,
                                            NULL};
@@ -433,6 +442,7 @@ static void take(struct vm_script *script)
                                             flush_inner_image,
                                             decide,
                                             claim_room,
+                                            open_table,
                                             make_pack,
                                             make_target,
                                             open_target,
@@ -442,6 +452,11 @@ static void take(struct vm_script *script)
                                             deliver,
                                             NULL};
     vm_script_call(script, steps);
+}
+
+static void visit(struct vm_script *script)
+{
+    vm_script_call(script, vm_session_of(script)->request.visit);
 }
 
 static void clean_running(struct vm_script *script)
@@ -489,6 +504,9 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
     static vm_script_step *const round[] = {
         check_and_connect, note_time, vm_session_clean, take, vm_session_disconnect,
         note_tidy,          NULL};
+    static vm_script_step *const visiting[] = {
+        vm_check_marked, vm_session_connect, keep_points, vm_session_clean, read_size, visit,
+        begin_closing, vm_session_clean, vm_session_disconnect, note_tidy, NULL};
     static vm_script_step *const cleaning[] = {check_and_connect, vm_session_clean,
                                                vm_session_disconnect, note_tidy, NULL};
     static vm_script_step *const undo[] = {clean_running, vm_session_disconnect, note_tidy, NULL};
@@ -497,7 +515,8 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
     session->scope.on_instance = true;
     session->names = vm_session_names(session->slot);
     session->off = instance->vm.process == VM_PROCESS_NONE;
-    vm_script_begin(&session->script, &(struct vm_plan){.steps = takes ? round : cleaning,
+    vm_script_step *const *work = session->request.visit ? visiting : round;
+    vm_script_begin(&session->script, &(struct vm_plan){.steps = takes ? work : cleaning,
                                                         .undo = undo,
                                                         .done = done,
                                                         .context = context});
@@ -523,6 +542,8 @@ void vm_session_close(struct vm_session *session)
                        json_pack("{s:s}", "id", session->names.target));
     }
     vm_script_close(&session->script);
+    if (session->table.fd > 0)
+        close(session->table.fd);
     vm_qmp_close(session->script.qmp);
     if (session->qemu) { /* QEMU stores its bitmaps, and then frees the VM's lock */
         os_child_signal(session->qemu, SIGTERM);

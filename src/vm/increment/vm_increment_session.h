@@ -31,6 +31,16 @@ enum {
 };
 enum { VM_INCREMENT_PACK_MARK = 33 };
 
+enum { VM_SESSION_REMOVALS_MAX = 8 * VM_INCREMENT_CONSUMERS_MAX };
+
+/* The session's use of the source table. */
+struct vm_session_table {
+    struct scrub_access access;
+    int fd; /* 0 or less: none */
+    char bitmap[VM_BITMAP_NAME];
+    struct ppn_request_id next_point;
+};
+
 struct vm_session {
     struct vm_script script;
     struct vm_scope scope;
@@ -56,6 +66,8 @@ struct vm_session {
     bool closing;      /* the session must not be interrupted any more */
     bool keeps_points; /* cleaning leaves the bitmaps of the consumer alone */
     bool tidy;         /* the session has left nothing behind in QEMU */
+    bool modifies;     /* it changes what the guest sees */
+    struct vm_session_table table;
     struct os_child *qemu;
     struct vm_freeze freeze;
 
@@ -103,12 +115,31 @@ void vm_session_disconnect(struct vm_script *script);
 
 /* A step. It leaves a recording bitmap that marks every block that differs from the table. */
 void vm_session_compare(struct vm_script *script);
+/* A step that adds the node and the bitmap `marks`, and an operation that sets bits in that. */
+void vm_session_open_marks(struct vm_script *script);
+void vm_session_mark(struct vm_script *script, uint64_t offset, uint64_t bytes);
+
+/* ---- vm_increment_table.c ---- */
+
+/* The sessions of such consumers never overlap. */
+bool vm_session_writes_table(const char *consumer);
+/* A step. If the table has no bitmap, a session that writes it begins a new generation. */
+void vm_session_open_table(struct vm_script *script);
+/* Returns actions that copy the table's bitmap to the target, and with `advances` start the next. */
+json_t *vm_session_table_actions(struct vm_script *script, bool advances);
+/* A step for when the entries that the copy marks have been outdated. */
+void vm_session_commit_table(struct vm_script *script);
+void vm_session_discard_table(struct vm_session *session);
 
 /* ---- vm_increment_export.c ---- */
 
 /* Two steps. The first exports the target node, and ends when a reader has got the whole stream. */
 void vm_session_export(struct vm_script *script);
 void vm_session_unexport(struct vm_script *script);
+/* A step that only exports the target node, as `stream_source` names it. */
+void vm_session_open_export(struct vm_script *script);
+/* Returns a connection to QEMU's NBD server, or -1. */
+int vm_session_dial_export(const struct vm_script *script);
 enum ppn_error vm_session_send(struct vm_session *session, int fd,
                                struct ppn_failure *failure) PPN_CHECK;
 void vm_session_stop_sending(struct vm_session *session);

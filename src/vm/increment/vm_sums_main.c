@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "os/os_clock.h"
@@ -20,13 +18,13 @@
 #include "vm/stream/vm_stream_file.h"
 
 _Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same layers");
-enum { PAGE_CHECKSUMS = 256, NICEST = 19 };
-enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class could starve */
+enum { PAGE_CHECKSUMS = 256 };
 
 static struct vm_checksums_request request;
 static struct vm_checksums_answer answer;
 static struct vm_chain *chain;
 static FILE *list;
+static struct scrub_table source_table = {.fd = VM_CHECKSUMS_FD_SOURCE};
 static struct vm_stream_file increment;
 static uint64_t increment_bytes;
 static uint8_t block_data[1 << VM_CHECKSUMS_BITS_MAX];
@@ -40,6 +38,8 @@ static _Noreturn void finish(enum ppn_error error, const char *words)
 static void open_disk(void)
 {
     struct ppn_failure failure = {0};
+    if (request.direct)
+        vm_chain_bypass_cache(VM_CHECKSUMS_FD_FIRST_LAYER, request.layer_count);
     if (vm_chain_open_fds(VM_CHECKSUMS_FD_FIRST_LAYER, request.formats, request.layer_count, &chain,
                           &failure))
         finish(failure.code, failure.text);
@@ -174,11 +174,24 @@ static void add_to_increment(uint64_t block, bool zeros)
     check_written(vm_stream_file_add(&increment, &extent));
 }
 
+/* Adds a checksum to the source table. A mismatch is left to the stream, which has the bitmap. */
+static void learn(const struct vm_checksums_entry *entry)
+{
+    struct scrub_sum sum;
+    if (!request.source.present || !vm_checksum_matches(&entry->sum, &entry->sum) ||
+        !vm_chain_cover(chain, entry->block << SCRUB_BLOCK_BITS, SCRUB_BLOCK_BYTES).data)
+        return;
+
+    memcpy(sum.bytes, entry->sum.bytes, sizeof(sum.bytes));
+    (void)scrub_table_learn(&source_table, (uint32_t)entry->block, &sum, &request.source.damage);
+}
+
 static void compare(uint64_t block)
 {
     struct vm_checksum old = table_sum(block);
     struct vm_checksums_entry entry = {block, disk_sum(block, &old)};
     uint8_t bytes[VM_CHECKSUMS_ENTRY];
+    learn(&entry);
     if (vm_checksum_matches(&entry.sum, &old))
         return;
     if (request.incomplete && !request.top_only && !vm_checksum_is_zero(&old))
@@ -251,10 +264,8 @@ static void extract_all(void)
 
 static void confine(void)
 {
-    if (request.background) {
-        (void)setpriority(PRIO_PROCESS, 0, NICEST);
-        (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, 0, IOPRIO_LOWEST);
-    }
+    if (request.background)
+        vm_helper_lower_priority();
     if (request.has_list)
         list = fdopen(VM_CHECKSUMS_FD_LIST, "w");
     if (sodium_init() < 0 || (request.has_list && !list))
@@ -270,6 +281,7 @@ int main(int argc, char **argv)
     if (!ppn_hash_is_zero(&request.base_hash))
         answer.base_differs = base_differs();
     open_disk();
+    source_table.header = request.source.header;
     if (request.has_table)
         check_table();
     struct vm_stream_progress empty = {.disk_bytes = answer.disk_bytes};
@@ -285,5 +297,6 @@ int main(int argc, char **argv)
         check_written(vm_stream_file_finish(&increment));
     if (list && fflush(list) != 0)
         finish(PPN_ERROR_IO, strerror(errno));
+    (void)scrub_table_flush(&source_table); /* a checksum that is lost is merely missing */
     finish(PPN_OK, "");
 }

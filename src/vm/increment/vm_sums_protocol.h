@@ -5,13 +5,15 @@
  * output, both in the machine's byte order. The files are descriptors. */
 
 #include "vm/increment/vm_checksums.h"
+#include "vm/scrub/table/scrub_table.h"
 
 enum {
     VM_CHECKSUMS_FD_TABLE = 3,
     VM_CHECKSUMS_FD_LIST,
     VM_CHECKSUMS_FD_DATA,
     VM_CHECKSUMS_FD_INCREMENT,
-    VM_CHECKSUMS_FD_FIRST_LAYER
+    VM_CHECKSUMS_FD_FIRST_LAYER,
+    VM_CHECKSUMS_FD_SOURCE = VM_CHECKSUMS_FD_DATA /* no run has both */
 };
 
 enum { VM_CHECKSUMS_PROTOCOL = 4 };
@@ -25,6 +27,8 @@ struct vm_checksums_request {
     struct ppn_duration slice;
     bool extract;
     struct ppn_hash base_hash;
+    bool direct;
+    struct scrub_access source;
 };
 
 /* The answer has only integers, so that any bytes from a compromised child are a valid value. */

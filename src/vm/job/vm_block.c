@@ -129,6 +129,12 @@ void vm_block_add(struct vm_script *script, json_t *options)
     vm_script_command(script, "blockdev-add", options);
 }
 
+void vm_block_add_null(struct vm_script *script, const char *node, uint64_t bytes)
+{
+    vm_block_add(script, json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name", node,
+                                   "size", (json_int_t)bytes));
+}
+
 void vm_block_reopen(struct vm_script *script, json_t *options)
 {
     vm_script_command(script, "blockdev-reopen", json_pack("{s:[o]}", "options", options));
@@ -232,12 +238,34 @@ void vm_block_merge_bitmap(struct vm_script *script, const char *node, const cha
                                 bitmap(from_node, from_name, 0)));
 }
 
-/* ---- jobs ---- */
+/* ---- transactions ---- */
 
-static void add_action(json_t *actions, const char *type, json_t *data)
+void vm_block_add_action(json_t *actions, const char *type, json_t *data)
 {
     (void)json_array_append_new(actions, json_pack("{s:s, s:o}", "type", type, "data", data));
 }
+
+void vm_block_add_merge(json_t *actions, const struct vm_block_copy *copy)
+{
+    vm_block_add_action(actions, "block-dirty-bitmap-merge",
+                        json_pack("{s:s, s:s, s:[o]}", "node", copy->target, "target", copy->copy,
+                                  "bitmaps", bitmap(copy->node, copy->bitmap, 0)));
+}
+
+void vm_block_add_copy(json_t *actions, const struct vm_block_copy *copy)
+{
+    vm_block_add_action(actions, "block-dirty-bitmap-add",
+                        json_pack("{s:s, s:s, s:i, s:b}", "node", copy->target, "name", copy->copy,
+                                  "granularity", (int)copy->granularity, "disabled", true));
+    vm_block_add_merge(actions, copy);
+}
+
+void vm_block_transaction(struct vm_script *script, json_t *actions)
+{
+    vm_script_command(script, "transaction", json_pack("{s:o}", "actions", actions));
+}
+
+/* ---- jobs ---- */
 
 void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup)
 {
@@ -250,21 +278,17 @@ void vm_block_backup(struct vm_script *script, const struct vm_block_backup *bac
         vm_script_command(script, "blockdev-backup", job);
         return;
     }
-    json_t *actions = json_array();
-    add_action(actions, "block-dirty-bitmap-add",
-               json_pack("{s:s, s:s, s:i, s:b}", "node", backup->device, "name",
-                         backup->next_bitmap, "granularity", (int)backup->granularity, "persistent",
-                         true));
-    if (backup->copied_bitmap) {
-        add_action(actions, "block-dirty-bitmap-add",
-                   json_pack("{s:s, s:s, s:i, s:b}", "node", backup->target, "name", backup->copy,
-                             "granularity", (int)backup->granularity, "disabled", true));
-        add_action(actions, "block-dirty-bitmap-merge",
-                   json_pack("{s:s, s:s, s:[o]}", "node", backup->target, "target", backup->copy,
-                             "bitmaps", bitmap(backup->device, backup->copied_bitmap, 0)));
-    }
-    add_action(actions, "blockdev-backup", job);
-    vm_script_command(script, "transaction", json_pack("{s:o}", "actions", actions));
+    json_t *actions = backup->actions ? backup->actions : json_array();
+    vm_block_add_action(actions, "block-dirty-bitmap-add",
+                        json_pack("{s:s, s:s, s:i, s:b}", "node", backup->device, "name",
+                                  backup->next_bitmap, "granularity", (int)backup->granularity,
+                                  "persistent", true));
+    if (backup->copied_bitmap)
+        vm_block_add_copy(actions, &(struct vm_block_copy){backup->device, backup->copied_bitmap,
+                                                           backup->target, backup->copy,
+                                                           backup->granularity});
+    vm_block_add_action(actions, "blockdev-backup", job);
+    vm_block_transaction(script, actions);
 }
 
 void vm_block_commit(struct vm_script *script, const char *job, const char *device, const char *top,

@@ -37,6 +37,8 @@ void vm_block_query_devices(struct vm_script *script);
 /* Only this query shows which node lies beneath which. */
 void vm_block_query_stats(struct vm_script *script);
 void vm_block_add(struct vm_script *script, json_t *options);
+/* Adds a node that stores nothing, and only carries bitmaps. */
+void vm_block_add_null(struct vm_script *script, const char *node, uint64_t bytes);
 void vm_block_reopen(struct vm_script *script, json_t *options);
 void vm_block_delete(struct vm_script *script, const char *node);
 void vm_block_try_delete(struct vm_script *script, const char *node);
@@ -63,6 +65,19 @@ void vm_block_remove_bitmap(struct vm_script *script, const char *node, const ch
 void vm_block_merge_bitmap(struct vm_script *script, const char *node, const char *name,
                            const char *from_node, const char *from_name);
 
+/* ---- transactions; `actions` is a JSON array ---- */
+
+/* From `bitmap` on `node` to the bitmap `copy` on `target`. */
+struct vm_block_copy {
+    const char *node, *bitmap, *target, *copy;
+    uint32_t granularity;
+};
+void vm_block_add_action(json_t *actions, const char *type, json_t *data);
+void vm_block_add_merge(json_t *actions, const struct vm_block_copy *copy);
+/* The copy is a new bitmap that does not record. */
+void vm_block_add_copy(json_t *actions, const struct vm_block_copy *copy);
+void vm_block_transaction(struct vm_script *script, json_t *actions);
+
 /* ---- jobs; vm_script_job waits for them ---- */
 
 /* The fields are those of QMP's blockdev-backup. */
@@ -75,6 +90,7 @@ struct vm_block_backup {
     uint32_t granularity;
     /* With `next_bitmap` only: at that moment `copied_bitmap` is copied to the target, as `copy`. */
     const char *copied_bitmap, *copy;
+    json_t *actions; /* likewise: more actions for that moment, or NULL */
 };
 void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup);
 /* Commits the nodes from `top` down into `base`. With NULL for `top` that is the device itself. */

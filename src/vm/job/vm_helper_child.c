@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 void vm_helper_begin(int argc, void *request, size_t size, uint32_t protocol)
@@ -19,6 +20,15 @@ void vm_helper_begin(int argc, void *request, size_t size, uint32_t protocol)
     /* If a crafted disk or a peer took this program over, it could ignore SIGTERM. */
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+}
+
+void vm_helper_lower_priority(void)
+{
+    enum { NICEST = 19 };
+    enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class could starve */
+
+    (void)setpriority(PRIO_PROCESS, 0, NICEST);
+    (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, 0, IOPRIO_LOWEST);
 }
 
 void vm_helper_finish(const void *answer, size_t size, const char *words)

@@ -10,10 +10,12 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/vm_fields.h"
+#include "os/os_clock.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_log.h"
 #include "vm/replica/vm_replica_recovery.h"
+#include "vm/replica/vm_replica_scrub.h"
 #include "vm/replica/vm_replica_shred.h"
 
 enum { FIRST_MAINTENANCE_MS = 100 };
@@ -99,6 +101,7 @@ static void end_script(struct vm_replica *replica)
     replica->checksums = NULL;
     replica->received = NULL;
     replica->blame = VM_BLAME_NOTHING;
+    replica->scrub_wanted = false;
     replica->serving = replica->fresh_journal = replica->surveying = replica->base_differs = false;
     if (replica->replicas->scrubbing == replica)
         replica->replicas->scrubbing = NULL;
@@ -289,6 +292,36 @@ static void on_maintenance(void *context)
     os_timer_after(&replicas->maintenance, ppn_ms(VM_REPLICA_LOOK_S * 1000 / replicas->count));
     if (!replica->script.active && !replica->removed && replica->known == VM_REPLICA_GOOD)
         begin(replica, vm_replica_maintaining);
+}
+
+/* ---- for the scrub of its VM ---- */
+
+struct vm_replica_scrub vm_replica_scrub(struct vm_replica *replica, int64_t age_ms)
+{
+    int64_t now_ms = os_clock_wall().unix_ms;
+    bool damaged = replica->facts.damage[0] != 0;
+    bool finished = damaged || llabs(now_ms - replica->facts.scrubbed_unix_ms) <= age_ms;
+
+    if (!finished && !replica->script.active && vm_scrub_may_read(replica->scope.host)) {
+        replica->scrub_wanted = true;
+        begin(replica, vm_replica_maintaining);
+    }
+    return (struct vm_replica_scrub){finished, damaged, now_ms - replica->damaged_unix_ms <= age_ms};
+}
+
+bool vm_replica_is_settled(const struct vm_replica *replica)
+{
+    return replica->facts.journal == VM_JOURNAL_NONE;
+}
+
+bool vm_replica_has_checksums(const struct vm_replica *replica)
+{
+    return !replica->facts.checksums_missing && !replica->facts.checksums_given_up;
+}
+
+const char *vm_replica_directory(const struct vm_replica *replica)
+{
+    return replica->script.directory;
 }
 
 /* ---- adding and removing ---- */

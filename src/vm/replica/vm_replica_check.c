@@ -8,9 +8,9 @@
 #include "base/log.h"
 #include "os/os_clock.h"
 #include "vm/replica/vm_replica_internal.h"
+#include "vm/scrub/core/scrub_schedule.h"
 
 enum {
-    SCRUB_SLICE_MS = 2000, /* an increment may have to wait this long for a scrub */
     CHECK_LASTS_S = 60,
     JOURNAL_SLACK_BYTES = 4 * 1024 * 1024
 };
@@ -180,11 +180,13 @@ static void begin_pass(struct vm_script *script)
 
 static void compare_slice(struct vm_script *script)
 {
-    const struct vm_replica *replica = script->owner;
+    struct vm_replica *replica = script->owner;
+    replica->slice = vm_scrub_slice_begin(replica->scope.host);
     compare(script, replica->facts.checksums_missing ? VM_REPLICA_NEXT_LIST : NULL,
             (struct vm_checksums_config){.first_block = replica->facts.scrub_block,
                                          .slice = ppn_ms(SCRUB_SLICE_MS),
-                                         .background = true});
+                                         .background = true,
+                                         .direct = !replica->facts.checksums_missing});
 }
 
 static void extend_table(struct vm_script *script)
@@ -229,6 +231,7 @@ static void keep_checksums(struct vm_script *script)
 static void end_slice(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
+    vm_scrub_slice_end(replica->scope.host, replica->slice);
     replica->facts.scrub_block = replica->hashed.next_block;
     if (replica->hashed.next_block == 0)
         all_matched(replica);
@@ -248,9 +251,10 @@ static void scrub(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     const struct vm_replica_facts *facts = &replica->facts;
-    bool due = replica->suspect ||
-               (!facts->damage[0] &&
-                (facts->checksums_missing || scrubbed_before(replica, VM_REPLICA_SCRUB_S)));
+    bool urgent = facts->checksums_missing || facts->scrubbed_unix_ms == 0;
+    bool routine = (replica->scrub_wanted || scrubbed_before(replica, VM_REPLICA_SCRUB_S)) &&
+                   vm_scrub_may_read(replica->scope.host);
+    bool due = replica->suspect || (!facts->damage[0] && (urgent || routine));
     if (!due || replica->known != VM_REPLICA_GOOD || facts->checksums_given_up ||
         facts->journal != VM_JOURNAL_NONE || vm_replica_is_promoted(replica) ||
         vm_replica_is_lent(replica) || replica->replicas->scrubbing)
@@ -312,7 +316,7 @@ static void sum_all(struct vm_script *script)
     struct vm_replica_chain chain;
     if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
         vm_replica_run_checksums(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
-                                 (struct vm_checksums_config){0});
+                                 (struct vm_checksums_config){.direct = true});
 }
 
 static void give_up_checksums(struct vm_script *script)

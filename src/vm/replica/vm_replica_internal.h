@@ -6,6 +6,7 @@
 
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_files.h"
+#include "vm/scrub/vm_scrub_pace.h"
 #include "vm/write_log/store/log_store.h"
 
 /* What a caller has asked for. */
@@ -64,6 +65,8 @@ struct vm_replica {
     struct vm_snapshot_ids snapshots;               /* likewise */
     bool shared, is_vm;
     bool suspect;      /* a scrub is due at once, even if the replica is damaged */
+    bool scrub_wanted; /* its source has asked for one more slice */
+    int64_t damaged_unix_ms; /* when this daemon last found damage */
     bool offered;      /* it is damaged, and the table says what the disk holds */
     bool told_damaged; /* whether it was damaged at the last call of the hook `changed` */
     bool placing;      /* a callback from the arrival is pending */
@@ -79,6 +82,7 @@ struct vm_replica {
     struct vm_arriving_snapshot arriving; /* what the facts say once its table is written */
     struct vm_checksums *checksums;
     struct vm_checksums_result hashed;
+    struct vm_scrub_slice slice;
     struct vm_replica_job *received;
 };
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "base/step.h"
+#include "os/os_clock.h"
 #include "os/os_random.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/json/vm_json.h"
@@ -442,6 +443,7 @@ void vm_replica_set_damage(struct vm_replica *replica, const char *text)
     facts->scrubbed_unix_ms = 0;
     facts->scrub_block = 0;
     replica->suspect = replica->offered = false;
+    replica->damaged_unix_ms = os_clock_wall().unix_ms;
     replica->checked_until = (struct ppn_instant){0};
     replica->unsaved = true;
 }

@@ -1,7 +1,25 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Scrubs the disks of this machine's VMs, and repairs them from their replicas. */
+/* Scrubs the disks of this machine's VMs, and repairs them from their replicas
+ * (docs/internals/scrub.md). core/scrub_rules.h has the invariants. The states of a block:
+ *
+ *   HEALTHY --a read fails--> SUSPECT --examined--+--> HEALTHY
+ *      |                                          +--> DAMAGED --the replica's data matches--> HEALTHY
+ *      +--a scrub finds a difference--------------+--> LOST, UNDECIDED --accepted--> HEALTHY
+ *
+ * Recorded blocks are examined again at growing intervals, since the guest may overwrite them.
+ *
+ *   what happens                          then
+ *   the guest writes during a repair      that block is not written
+ *   ppn-node dies during a repair         the next one resumes the guest, and repairs again
+ *   ppn-node dies during a scrub          it continues from the position in the damage record
+ *   QEMU is killed, or the power fails    all checksums are retired, and DAMAGED becomes LOST
+ *   the replica's machine is away         the scrub uses the table alone, and damage stays DAMAGED
+ *   that machine lies                     LOST or UNDECIDED, but nothing is written
+ *   a rewritten sector stays unreadable   the file system is made to allocate another one
+ *   the table decays, or cannot be used   the entry or the table is computed again
+ *   a snapshot, move, start or stop       the slice or the repair starts over afterwards */
 
 #include "base/time.h"
 #include "vm/host/vm_damage.h"
@@ -41,3 +59,6 @@ enum ppn_error vm_scrub_begin(struct vm_host *host, const struct vm_scrub_reques
                               struct ppn_failure *failure) PPN_CHECK;
 /* `done` is not called. NULL is allowed. */
 void vm_scrub_cancel(struct vm_scrub_waiter *waiter);
+/* Likewise, but a complete scrub also stops, unless somebody else is waiting for it. */
+void vm_scrub_abandon(struct vm_scrub_waiter *waiter);
+uint64_t vm_scrub_read_bytes(const struct vm_scrub_waiter *waiter);

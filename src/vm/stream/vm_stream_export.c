@@ -2,6 +2,7 @@
 /* Sends an NBD export as a stream. It looks at one window of the disk at a time, and notes for each
  * block whether the reader needs it, and whether it has data. The server is untrusted. */
 
+#include <errno.h>
 #include <libnbd.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,10 +10,11 @@
 
 #include "base/number.h"
 #include "os/os_clock.h"
-#include "vm/stream/vm_stream_job.h"
+#include "vm/stream/vm_stream_verify.h"
 
 #define CONTEXT_DEPTH  "qemu:allocation-depth"
 #define CONTEXT_BITMAP "qemu:dirty-bitmap:"
+#define CONTEXT_TABLE  SCRUB_BITMAP_CONTEXT(SCRUB_BITMAP_TABLE)
 #define QUERY_MAX      (UINT64_C(4095) << 20) /* a length in NBD has 32 bits */
 
 enum {
@@ -40,13 +42,16 @@ struct sender {
     uint64_t limit_bytes; /* the slice ends when data_bytes reaches this, or at the deadline */
     struct ppn_instant deadline;
     uint8_t buffer[VM_STREAM_DATA_MAX];
+
+    struct vm_stream_verifier verifier;
+    uint64_t damaged_offset, damaged_bytes;
 };
 
 static enum ppn_error nbd_failed(const struct sender *sender)
 {
     const char *why = nbd_get_error();
-    return ppn_fail(sender->failure, PPN_ERROR_IO, "cannot read the VM's disk: %s",
-                    why ? why : "QEMU does not describe it");
+    return ppn_fail(sender->failure, nbd_get_errno() == EIO ? PPN_ERROR_CORRUPT : PPN_ERROR_IO,
+                    "cannot read the VM's disk: %s", why ? why : "QEMU does not describe it");
 }
 
 static uint8_t *block_at(struct sender *sender, uint64_t offset)
@@ -71,6 +76,8 @@ static int on_status(void *user, const char *context, uint64_t offset, uint32_t 
 {
     struct sender *sender = user;
     (void)error;
+    if (strcmp(context, CONTEXT_TABLE) == 0)
+        return 0;
     for (size_t i = 0; i + 1 < count && offset < sender->asked_end; i += 2) {
         uint64_t end = ppn_min(offset + entries[i], sender->asked_end);
         uint8_t flags = flags_of(sender, context, entries[i + 1]);
@@ -112,7 +119,9 @@ static enum ppn_error ask_for_data(struct sender *sender, uint64_t from, uint64_
 static int on_first(void *user, const char *context, uint64_t offset, uint32_t *entries,
                     size_t count, int *error) /* NOLINT(readability-non-const-parameter) */
 {
-    (void)context, (void)offset, (void)error;
+    (void)offset, (void)error;
+    if (strcmp(context, CONTEXT_TABLE) == 0)
+        return 0;
     *(uint64_t *)user = count >= 2 && !(entries[1] & DIRTY) ? entries[0] : 0;
     return 0;
 }
@@ -164,6 +173,17 @@ static enum ppn_error survey(struct sender *sender)
 
 /* ---- sending ---- */
 
+/* `data` is NULL for zeros. */
+static enum ppn_error verify(struct sender *sender, uint64_t from, uint64_t to, const uint8_t *data)
+{
+    if (vm_stream_verify(&sender->verifier, from, to, data))
+        return PPN_OK;
+
+    sender->damaged_offset = (uint64_t)sender->verifier.next_block << SCRUB_BLOCK_BITS;
+    sender->damaged_bytes = SCRUB_BLOCK_BYTES;
+    return ppn_fail(sender->failure, PPN_ERROR_CORRUPT, "a block differs from its checksum");
+}
+
 static enum ppn_error send_zeros(struct sender *sender, uint64_t from, uint64_t to)
 {
     /* Where the reader has nothing yet, zeros are only needed to hide the base image. */
@@ -187,13 +207,24 @@ static int on_chunk(void *user, const void *bytes, size_t size, uint64_t offset,
     return 0;
 }
 
+static bool read_disk(void *context, uint64_t from, uint8_t *bytes, size_t size)
+{
+    const struct sender *sender = context;
+
+    /* Without "don't fragment", QEMU would skip what it takes for zeros; see ask_for_data. */
+    return nbd_pread_structured(sender->nbd, bytes, size, from,
+                                (nbd_chunk_callback){.callback = on_chunk},
+                                LIBNBD_CMD_FLAG_DF) == 0;
+}
+
 static enum ppn_error send_data(struct sender *sender, uint64_t from, size_t size)
 {
-    /* Without "don't fragment", QEMU would skip what it takes for zeros; see ask_for_data. */
-    if (nbd_pread_structured(sender->nbd, sender->buffer, size, from,
-                             (nbd_chunk_callback){.callback = on_chunk}, LIBNBD_CMD_FLAG_DF) != 0)
+    if (!read_disk(sender, from, sender->buffer, size)) {
+        sender->damaged_offset = from;
+        sender->damaged_bytes = size;
         return nbd_failed(sender);
-    enum ppn_error error = PPN_OK;
+    }
+    enum ppn_error error = verify(sender, from, from + size, sender->buffer);
     for (size_t at = 0, end = 0; !error && at < size; at = end) {
         bool zero = is_zero(sender, at, size);
         do
@@ -232,13 +263,14 @@ static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t lim
         uint8_t flags = *block_at(sender, from);
         to = run_end(sender, from, WANTED | HAS_DATA);
         if (flags == WANTED && !sender->counts)
-            error = send_zeros(sender, from, to);
+            error = verify(sender, from, to, NULL) ? sender->failure->code
+                                                   : send_zeros(sender, from, to);
         if (flags != (WANTED | HAS_DATA))
             continue;
         if (slice_is_over(sender, from))
             break;
         if (!sender->counts) {
-            to = ppn_min(to, from + VM_STREAM_DATA_MAX);
+            to = ppn_min(to, from - (from % SCRUB_BLOCK_BYTES) + VM_STREAM_DATA_MAX);
             error = send_data(sender, from, to - from);
         }
         sender->data_bytes += to - from;
@@ -282,14 +314,14 @@ static enum ppn_error send_all(struct sender *sender, uint64_t from,
                            sender->failure);
 }
 
-/* Returns NULL after a failure. `other` is a second context, or NULL. */
+/* Returns NULL after a failure. The server ignores a context that it does not have. */
 static struct nbd_handle *connect_to(const char *name, int fd, const char *context,
                                      const char *other)
 {
     struct nbd_handle *nbd = nbd_create();
     if (nbd && nbd_set_export_name(nbd, name) == 0 && nbd_set_pread_initialize(nbd, false) == 0 &&
         nbd_add_meta_context(nbd, context) == 0 &&
-        (!other || nbd_add_meta_context(nbd, other) == 0) && nbd_connect_socket(nbd, fd) == 0)
+        nbd_add_meta_context(nbd, other) == 0 && nbd_connect_socket(nbd, fd) == 0)
         return nbd;
     return NULL;
 }
@@ -308,7 +340,7 @@ enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream
     sender.nbd =
         connect_to(source->name, VM_STREAM_FD_NBD, LIBNBD_CONTEXT_BASE_ALLOCATION, CONTEXT_DEPTH);
     if (sender.nbd)
-        sender.bitmap = connect_to(source->name, VM_STREAM_FD_NBD_BITMAP, bitmap, NULL);
+        sender.bitmap = connect_to(source->name, VM_STREAM_FD_NBD_BITMAP, bitmap, CONTEXT_TABLE);
     int64_t size = sender.bitmap ? nbd_get_size(sender.nbd) : -1;
     if (size <= 0 || (uint64_t)size > VM_STREAM_DISK_MAX)
         return nbd_failed(&sender);
@@ -317,11 +349,18 @@ enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream
         return ppn_fail(failure, PPN_ERROR_IO, "ppn-node has given the stream up");
     sender.disk_bytes = (uint64_t)size;
     sender.filled = ppn_min(source->filled_bytes, sender.disk_bytes);
+    sender.verifier = (struct vm_stream_verifier){
+        .source = source, .disk_bytes = sender.disk_bytes, .read = read_disk, .context = &sender};
+    if (!vm_stream_verifier_open(&sender.verifier, sender.bitmap))
+        return nbd_failed(&sender);
     enum ppn_error error = vm_stream_accept(stream, &from, failure);
     if (!error && (from > sender.disk_bytes || (from < sender.disk_bytes && from % sender.block)))
         error = ppn_fail(failure, PPN_ERROR_INVALID, "the other machine asks for a wrong offset");
     if (!error)
         error = send_all(&sender, from, result);
+    result->damaged_offset = sender.damaged_offset;
+    result->damaged_bytes = sender.damaged_bytes;
+    result->table_failed = !scrub_table_flush(&sender.verifier.table);
     /* QEMU logs each client that leaves without saying so. */
     (void)nbd_shutdown(sender.nbd, 0);
     (void)nbd_shutdown(sender.bitmap, 0);

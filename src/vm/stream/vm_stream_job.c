@@ -20,7 +20,8 @@ static void on_end(void *context, const void *bytes, const struct ppn_failure *f
         memcpy(&answer, bytes, sizeof(answer));
     if (answer.error != PPN_OK) {
         bool known = answer.error == PPN_ERROR_CLOSED || answer.error == PPN_ERROR_INVALID ||
-                     answer.error == PPN_ERROR_NO_SPACE || answer.error == PPN_ERROR_TOO_BIG;
+                     answer.error == PPN_ERROR_NO_SPACE || answer.error == PPN_ERROR_TOO_BIG ||
+                     answer.error == PPN_ERROR_CORRUPT;
         (void)vm_output_fail(&cause, known ? (enum ppn_error)answer.error : PPN_ERROR_IO,
                              "ppn-stream", words);
         failure = &cause;
@@ -50,8 +51,9 @@ enum ppn_error vm_stream_send(struct vm_stream_job *job, struct os_loop *loop,
     struct os_child_config child = {.fds = {{fd, VM_STREAM_FD_SOCKET},
                                             {nbd[0], VM_STREAM_FD_NBD},
                                             {nbd[1], VM_STREAM_FD_NBD_BITMAP},
-                                            {control, VM_STREAM_FD_CONTROL}},
-                                    .fd_count = 4};
+                                            {control, VM_STREAM_FD_CONTROL},
+                                            {source->table_fd, VM_STREAM_FD_TABLE}},
+                                    .fd_count = source->table.present ? 5 : 4};
     return run(job, loop, &order, &child, failure);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/time.h"
 #include "vm/job/vm_helper.h"
+#include "vm/scrub/table/scrub_table.h"
 #include "vm/stream/vm_stream_file.h"
 
 enum {
@@ -27,6 +28,10 @@ struct vm_stream_source {
      * never), and with `halves` after half of that part's data. */
     struct ppn_duration slice;
     bool halves;
+    /* What is sent is checked against this source table (vm_stream_verify.h). */
+    struct scrub_access table;
+    int table_fd;
+    bool resyncs_replica;
 };
 
 struct vm_stream_result {
@@ -34,6 +39,8 @@ struct vm_stream_result {
     uint64_t data_bytes;                /* what it carried, before compression */
     uint64_t total_bytes;               /* as in struct vm_stream_header */
     struct vm_stream_progress progress; /* of the receiver's file */
+    uint64_t damaged_offset, damaged_bytes; /* with CORRUPT; 0 bytes: the place is unknown */
+    uint64_t table_failed;
 };
 
 /* `result` is never NULL, and `failure` is NULL at success. CLOSED: the socket broke, and a new run
@@ -66,9 +73,10 @@ enum {
     VM_STREAM_FD_FILE,
     VM_STREAM_FD_NBD,
     VM_STREAM_FD_NBD_BITMAP,
-    VM_STREAM_FD_CONTROL
+    VM_STREAM_FD_CONTROL,
+    VM_STREAM_FD_TABLE
 };
-enum { VM_STREAM_PROTOCOL = 2 };
+enum { VM_STREAM_PROTOCOL = 3 };
 
 struct vm_stream_order {
     uint32_t protocol;

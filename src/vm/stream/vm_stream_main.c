@@ -2,6 +2,7 @@
 /* ppn-stream sends or receives one stream. See vm_stream_job.h. */
 
 #include <inttypes.h>
+#include <sodium.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
@@ -78,8 +79,9 @@ int main(int argc, char **argv)
     struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     (void)argv;
     vm_helper_begin(argc, &order, sizeof(order), VM_STREAM_PROTOCOL);
+    bool ready = sodium_init() >= 0;
     unpack_confine();
-    struct vm_stream *stream = vm_stream_new(VM_STREAM_FD_SOCKET);
+    struct vm_stream *stream = ready ? vm_stream_new(VM_STREAM_FD_SOCKET) : NULL;
     answer.error = !stream       ? failure.code
                    : order.sends ? vm_stream_export(stream, &order.source, &answer.result, &failure)
                                  : receive(stream, &order, &answer.result, &failure);

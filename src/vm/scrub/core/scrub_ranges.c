@@ -6,6 +6,12 @@
 
 enum { RANGES_NAMED = 2 };
 
+const char *scrub_state_name(enum scrub_state state)
+{
+    static const char *const names[SCRUB_STATES] = {"healthy", "suspect", "damaged", "lost", "undecided"};
+    return names[state];
+}
+
 static void append(struct scrub_ranges *ranges, struct scrub_range range)
 {
     struct scrub_range *last = ranges->count > 0 ? &ranges->at[ranges->count - 1] : NULL;

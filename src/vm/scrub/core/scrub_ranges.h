@@ -34,6 +34,15 @@ struct scrub_ranges {
     struct scrub_range at[SCRUB_RANGES_MAX];
 };
 
+/* The number of blocks that have any of the first `bytes` bytes. */
+static inline uint32_t scrub_blocks(uint64_t bytes)
+{
+    return (uint32_t)((bytes + SCRUB_BLOCK_BYTES - 1) >> SCRUB_BLOCK_BITS);
+}
+
+/* The word in the API and the log. */
+const char *scrub_state_name(enum scrub_state state);
+
 /* Gives these blocks the state; SCRUB_HEALTHY removes them. If the result would have too many
  * ranges, it sets `incomplete` instead. */
 void scrub_ranges_set(struct scrub_ranges *ranges, struct scrub_range range);

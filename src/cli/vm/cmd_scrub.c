@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: ISC
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "base/json.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+
+enum { TARGET_MAX = 512 };
+
+static struct cli_task task;
+static bool accept_damage, list;
+
+static int list_damage(struct cli *cli, const char *vm)
+{
+    char target[TARGET_MAX];
+    json_auto_t *answer = NULL;
+    if (!cli_target(target, sizeof(target), "vms", vm, "/damage"))
+        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
+
+    int code = cli_simple(cli, API_GET, target, NULL, &answer);
+    if (code != CLI_OK || cli->json)
+        return code;
+
+    const json_t *ranges = json_object_get(answer, "ranges");
+    if (json_array_size(ranges) == 0)
+        (void)fprintf(stderr, "No damaged ranges are known on the disk of %s.\n", vm);
+    else
+        (void)printf("%-15s %-12s %s\n", "OFFSET", "BYTES", "STATE");
+
+    for (size_t i = 0; i < json_array_size(ranges); i++) {
+        const json_t *range = json_array_get(ranges, i);
+        (void)printf("%-15" PRIu64 " %-12" PRIu64 " %s\n", ppn_json_count(range, "offset"),
+                     ppn_json_count(range, "bytes"), cli_text(range, "state"));
+    }
+    if (cli_flag(answer, "incomplete"))
+        (void)fputs("The disk has more damaged ranges than can be listed.\n", stderr);
+    return CLI_OK;
+}
+
+static int scrub_vm(struct cli *cli, const char *vm)
+{
+    return cli_task_run_on(cli, &task, vm, "scrub", json_pack("{s:b}", "accept_damage", accept_damage),
+                           NULL);
+}
+
+/* Scrubs a machine's images, and then its VMs. The first failure gives the exit code. */
+static int scrub_node(struct cli *cli, const json_t *node, const json_t *vms)
+{
+    const char *name = cli_text(node, "name");
+    char target[TARGET_MAX];
+
+    (void)snprintf(target, sizeof(target), "/v1/image-scrubs?node=%s", name);
+    int code = cli_task_run(cli, &task, target, NULL, NULL);
+
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        const json_t *vm = json_array_get(vms, i);
+        int one = strcmp(cli_text(vm, "node"), name) == 0 ? scrub_vm(cli, cli_text(vm, "id")) : CLI_OK;
+        code = code == CLI_OK ? one : code;
+    }
+    return code;
+}
+
+static const char *reason_to_skip(const json_t *node)
+{
+    const char *state = cli_text(node, "state");
+
+    if (strcmp(state, "alive") != 0 && strcmp(state, "suspect") != 0)
+        return "it is offline";
+    if (!ppn_json_has(json_object_get(node, "features"), ppn_feature_name(PPN_FEATURE_SCRUB)))
+        return "its version of PPN cannot scrub";
+    return NULL;
+}
+
+static int scrub_pool(struct cli *cli)
+{
+    int code = CLI_OK;
+    json_auto_t *members = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
+    json_auto_t *vms = members ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    if (!vms)
+        return code;
+
+    const json_t *nodes = json_object_get(members, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const char *reason = reason_to_skip(node);
+        if (reason) {
+            (void)fprintf(stderr, "%s was skipped, because %s.\n", cli_text(node, "name"), reason);
+            continue;
+        }
+
+        int one = scrub_node(cli, node, json_object_get(vms, "vms"));
+        code = code == CLI_OK ? one : code;
+    }
+    return code;
+}
+
+static int run(struct cli *cli)
+{
+    if (list && accept_damage)
+        return cli_usage(cli, "--list and --accept-damage cannot be combined");
+    if (cli->arg_count == 0 && (list || accept_damage))
+        return cli_usage(cli, "%s needs the name of a VM", list ? "--list" : "--accept-damage");
+
+    if (cli->arg_count == 0)
+        return cli_finish(scrub_pool(cli));
+    return cli_finish(list ? list_damage(cli, cli->args[0]) : scrub_vm(cli, cli->args[0]));
+}
+
+static const struct cli_option options[] = {
+    {"--list", "list the ranges of the VM's disk that are known to be damaged, without scrubbing",
+     .flag = &list},
+    {"--accept-damage",
+     "give up the damaged data that cannot be repaired, so that replication and backups continue",
+     .flag = &accept_damage},
+    CLI_DETACH_OPTIONS(&task),
+    {0}};
+
+CLI_COMMAND(cli_scrub, "scrub", "[VM] [--list | --accept-damage]",
+            "Checks disks, replicas and images for damage, and repairs it", .run = run,
+            .options = options, .arguments = {0, 1, "/v1/vms"},
+            .examples = "ppn scrub\nppn scrub web\n");

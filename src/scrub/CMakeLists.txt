@@ -1,0 +1,1 @@
+ppn_subject(scrub LINK ppn_replica)

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: ISC
+#include "vm/scrub/core/scrub_rules.h"
+
+#include <string.h>
+
+bool scrub_sum_equal(const struct scrub_sum *a, const struct scrub_sum *b)
+{
+    return memcmp(a->bytes, b->bytes, SCRUB_SUM_BYTES) == 0;
+}
+
+enum scrub_reading scrub_check(const struct scrub_entry *entry, const struct scrub_sum *read,
+                               enum scrub_state recorded)
+{
+    bool same = scrub_sum_equal(&entry->sum, read);
+    if (entry->knowledge == SCRUB_CURRENT)
+        return same ? SCRUB_MATCHES : SCRUB_MISMATCH;
+
+    /* Recorded damage outlasts the bitmap, or a crash would turn it into good data. */
+    bool reported = recorded == SCRUB_DAMAGED || recorded == SCRUB_LOST;
+    return entry->knowledge == SCRUB_UNTRACKED && reported && !same ? SCRUB_MISMATCH : SCRUB_NEW;
+}
+
+bool scrub_may_send(enum scrub_reading reading, enum scrub_state recorded, bool resync)
+{
+    return reading != SCRUB_MISMATCH && !(resync && recorded == SCRUB_UNDECIDED);
+}
+
+static struct scrub_verdict leave(enum scrub_state state)
+{
+    return (struct scrub_verdict){SCRUB_LEAVE, state};
+}
+
+static bool replica_has(const struct scrub_facts *facts, const struct scrub_sum *sum)
+{
+    return facts->replica == SCRUB_REPLICA_READ && scrub_sum_equal(&facts->fetched, sum);
+}
+
+/* The block agrees with the table. But the guest may have written to one part of it after another
+ * part decayed, so the table does not outvote a replica that should have the same data. */
+static struct scrub_verdict judge_plausible(const struct scrub_facts *facts)
+{
+    if (facts->replica == SCRUB_REPLICA_NONE || replica_has(facts, &facts->disk))
+        return leave(SCRUB_HEALTHY);
+
+    if (facts->replica == SCRUB_REPLICA_READ && facts->replica_intact && facts->replica_current)
+        return leave(SCRUB_UNDECIDED);
+
+    /* Confirmed damage stays recorded until the two copies can be compared. */
+    return leave(facts->recorded == SCRUB_SUSPECT ? SCRUB_HEALTHY : facts->recorded);
+}
+
+static struct scrub_verdict judge_damaged(const struct scrub_facts *facts)
+{
+    bool current = facts->entry.knowledge == SCRUB_CURRENT;
+    if (current && replica_has(facts, &facts->entry.sum))
+        return (struct scrub_verdict){SCRUB_REPAIR, SCRUB_DAMAGED};
+
+    /* Two copies that agree outvote the checksum. No data changes. */
+    if (facts->readable && replica_has(facts, &facts->disk))
+        return (struct scrub_verdict){SCRUB_ADOPT, facts->recorded};
+
+    return leave(current && facts->replica == SCRUB_REPLICA_AWAY ? SCRUB_DAMAGED : SCRUB_LOST);
+}
+
+/* Whether the replica's data is something that the guest once wrote to this block. */
+static bool is_authentic(const struct scrub_facts *facts)
+{
+    if (facts->entry.knowledge != SCRUB_ABSENT && replica_has(facts, &facts->entry.sum))
+        return true;
+    return facts->replica == SCRUB_REPLICA_READ && facts->replica_intact && facts->replica_trusted;
+}
+
+struct scrub_verdict scrub_judge(const struct scrub_facts *facts)
+{
+    /* What was read proves nothing about a block that was being written. */
+    if (facts->dirty)
+        return leave(facts->readable && facts->recorded == SCRUB_SUSPECT ? SCRUB_HEALTHY
+                                                                         : facts->recorded);
+
+    bool damaged = !facts->readable ||
+                   scrub_check(&facts->entry, &facts->disk, facts->recorded) == SCRUB_MISMATCH;
+    struct scrub_verdict verdict = damaged ? judge_damaged(facts) : judge_plausible(facts);
+
+    if (facts->accept && verdict.action == SCRUB_LEAVE && verdict.state != SCRUB_HEALTHY)
+        verdict.action = is_authentic(facts) ? SCRUB_ACCEPT_OLDER : SCRUB_ACCEPT_ZEROS;
+    return verdict;
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides whether a block is damaged, and what may be done about it. Pure.
+ *
+ * The VM's machine keeps a checksum for each block that it has read itself, and a dirty bitmap with
+ * the blocks written since. A block that is clean in the bitmap must still match its checksum.
+ *
+ * Invariants:
+ * 1. A repair writes only data that matches the block's current checksum, so the replica's machine
+ *    can neither forge data nor replay old data.
+ * 2. A block that is dirty in the bitmap is never written.
+ * 3. Without the owner's consent, nothing else is written. With it, only unreadable sectors are.
+ * 4. Known damage is never sent to a replica or a backup, and never gets a new checksum. */
+
+#include "vm/scrub/core/scrub_ranges.h"
+
+enum { SCRUB_SUM_BYTES = 16 };
+
+/* The same as struct vm_checksum. */
+struct scrub_sum {
+    uint8_t bytes[SCRUB_SUM_BYTES];
+};
+
+/* What the table knows about a block. Unless it is ABSENT, `sum` describes a past content. */
+enum scrub_knowledge {
+    SCRUB_ABSENT,
+    SCRUB_UNTRACKED, /* the bitmap was lost since, or the entry itself has decayed */
+    SCRUB_WRITTEN,   /* the guest has written to the block since */
+    SCRUB_CURRENT    /* it still has this content, unless it is dirty in the bitmap */
+};
+
+struct scrub_entry {
+    enum scrub_knowledge knowledge;
+    struct scrub_sum sum;
+    uint32_t serial; /* with CURRENT: the first version of the table that it is valid for */
+};
+
+bool scrub_sum_equal(const struct scrub_sum *a, const struct scrub_sum *b);
+
+/* ---- for everything that reads the disk: streams, resyncs and scrubs ---- */
+
+enum scrub_reading {
+    SCRUB_MATCHES,
+    SCRUB_NEW, /* nothing contradicts the data, so its checksum may be stored */
+    SCRUB_MISMATCH
+};
+
+/* `recorded` is the block's state in the damage record. */
+enum scrub_reading scrub_check(const struct scrub_entry *entry, const struct scrub_sum *read,
+                               enum scrub_state recorded);
+/* Whether a stream may send a block. `resync`: it replaces what differs in the replica. */
+bool scrub_may_send(enum scrub_reading reading, enum scrub_state recorded, bool resync);
+
+/* ---- for a repair ---- */
+
+enum scrub_replica {
+    SCRUB_REPLICA_NONE, /* there is no replica, or it cannot read the block */
+    SCRUB_REPLICA_AWAY, /* it cannot be asked now */
+    SCRUB_REPLICA_READ
+};
+
+struct scrub_facts {
+    enum scrub_state recorded;
+    struct scrub_entry entry;
+    bool dirty; /* in the table's bitmap, which was copied after the block was read */
+    bool readable;
+    struct scrub_sum disk; /* if it is readable */
+
+    enum scrub_replica replica;
+    struct scrub_sum fetched; /* computed on this machine, from the replica's data */
+    bool replica_intact;      /* that data matches the replica's own checksum */
+    bool replica_current;     /* the block is clean in the bitmap of the replica's point */
+    bool replica_trusted;     /* its machine could write to the VM anyway */
+
+    bool accept; /* the owner accepts damage that cannot be repaired */
+};
+
+enum scrub_action {
+    SCRUB_LEAVE,
+    SCRUB_ADOPT,  /* keep the disk's data, and store its checksum */
+    SCRUB_REPAIR, /* write the replica's data */
+    /* These two keep the readable sectors, fill the others, and store the new checksum. */
+    SCRUB_ACCEPT_OLDER,
+    SCRUB_ACCEPT_ZEROS
+};
+
+struct scrub_verdict {
+    enum scrub_action action;
+    enum scrub_state state; /* for the damage record, until the action has succeeded */
+};
+
+struct scrub_verdict scrub_judge(const struct scrub_facts *facts);

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The source table: the checksums that a VM's own machine has computed for its disk, or for one
+ * snapshot (docs/internals/scrub.md). These calls block.
+ *
+ * Each entry has a check value that covers the table's generation. So an entry that has decayed is
+ * never mistaken for a decayed block, and a new generation retires all entries with one write.
+ *
+ * Only one program writes at a time. Others may read meanwhile, and use `serial` to ignore entries
+ * that are newer than the data that they see. */
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/slice.h"
+#include "vm/scrub/core/scrub_rules.h"
+
+#define SCRUB_FILE_PREFIX "scrub-" /* of all files in a VM's folder that derive from its data */
+#define SCRUB_TABLE_FILE  SCRUB_FILE_PREFIX "disk.sums"
+
+enum {
+    SCRUB_TABLE_VERSION = 1,
+    SCRUB_TABLE_HEADER = 48,
+    SCRUB_TABLE_PAGE = 4096,
+    SCRUB_TABLE_ENTRY = 24
+};
+
+struct scrub_header {
+    uint64_t generation;
+    uint32_t serial;             /* rises with each new point */
+    struct ppn_request_id point; /* names the dirty bitmap */
+};
+
+void scrub_header_encode(const struct scrub_header *header,
+                         uint8_t bytes[static SCRUB_TABLE_HEADER]);
+/* False: it is damaged, or has another version. */
+bool scrub_header_parse(const uint8_t bytes[static SCRUB_TABLE_HEADER],
+                        struct scrub_header *header);
+
+/* What a helper program must know to use a table. */
+struct scrub_access {
+    bool present, writes;
+    struct scrub_header header;
+    struct scrub_ranges damage; /* from the damage record */
+};
+
+/* Set the first two fields, and zero the rest. */
+struct scrub_table {
+    int fd;
+    struct scrub_header header;
+
+    bool failed; /* a read or a write has failed, so the file must be discarded */
+    bool changed;
+    uint64_t page_offset; /* 0: no page is loaded */
+    uint8_t page[SCRUB_TABLE_PAGE];
+};
+
+/* The checksum of SCRUB_BLOCK_BYTES bytes. */
+struct scrub_sum scrub_sum_of(const uint8_t *block);
+
+struct scrub_entry scrub_table_get(struct scrub_table *table, uint32_t block);
+void scrub_table_put(struct scrub_table *table, uint32_t block, const struct scrub_sum *sum);
+/* Marks the entries of these blocks as SCRUB_WRITTEN. Absent ones stay absent. */
+void scrub_table_outdate(struct scrub_table *table, uint32_t first, uint32_t end);
+/* Returns the first block from `block` on that has an entry, or else `end`. */
+uint32_t scrub_table_next(struct scrub_table *table, uint32_t block, uint32_t end);
+/* Checks what was read against the table, and stores its checksum if that is SCRUB_NEW. */
+enum scrub_reading scrub_table_learn(struct scrub_table *table, uint32_t block,
+                                     const struct scrub_sum *sum,
+                                     const struct scrub_ranges *damage);
+/* Writes the changes, but does not sync them. Returns false if the table has `failed`. */
+bool scrub_table_flush(struct scrub_table *table);

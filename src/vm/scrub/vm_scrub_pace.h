@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Paces the scrubs of one machine, those of VMs and of replicas alike. They read in slices, pause on
+ * battery, and rest between slices while guests are using the disk. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/time.h"
+
+struct vm_host;
+
+struct vm_scrub_slice {
+    struct ppn_instant began;
+    uint64_t guest_bytes;
+};
+
+bool vm_scrub_may_read(const struct vm_host *host);
+struct vm_scrub_slice vm_scrub_slice_begin(const struct vm_host *host);
+void vm_scrub_slice_end(struct vm_host *host, struct vm_scrub_slice slice);
