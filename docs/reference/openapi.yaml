@@ -1315,6 +1315,130 @@ paths:
                         memory_bytes: { type: integer }
                         vcpus: { type: integer }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/scrub:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: scrub
+      x-from: members
+      summary: Starts a task that scrubs the VM's images, disk, snapshots and replica, and fails if damage remains. Its result has read_bytes, repaired_bytes, repaired_images, replica_scrubbed, replica_repaired and the accepted ranges
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                accept_damage: { type: boolean, description: "Instead of scrubbing, give up the known damage that cannot be repaired" }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/damage:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: damage
+      x-from: members
+      summary: Lists the ranges of the VM's disk that are known to be damaged
+      responses:
+        "200":
+          description: The ranges in ascending order
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, ranges, incomplete]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  incomplete: { type: boolean, description: There are more ranges than the node can record }
+                  ranges:
+                    type: array
+                    items:
+                      type: object
+                      required: [offset, bytes, state]
+                      properties:
+                        offset: { type: integer, description: "In the disk, or in the LUKS volume of an encrypted VM" }
+                        bytes: { type: integer }
+                        state: { type: string, description: "suspect, damaged, lost or undecided" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/image-scrubs:
+    post:
+      operationId: scrub_images
+      x-from: members
+      summary: Starts a task that verifies and repairs all images of a node. Requires `operate`
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: Defaults to this node }
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies/{vm}/read:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: copy_read
+      x-from: members
+      summary: Reads blocks or checksums of the replica of the VM with this ID. Only the VM's node may call this
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                blocks: { type: array, items: { type: integer }, description: "Up to 16 numbers of 64 KiB blocks. Without any, checksums are returned" }
+                first: { type: integer, description: The block at which the checksums start }
+      responses:
+        "200":
+          description: The data
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, point]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  point: { type: string, description: The replica's point }
+                  blocks: { type: array, items: { type: object }, description: "Each has `intact`, and `data` in base64 if it is readable" }
+                  checksums: { type: string, description: "In base64, 20 bytes for each block that is not all zeros" }
+                  next: { type: integer, description: "The first block that the checksums do not cover, or 0 at the end of the disk" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/copies/{vm}/scrub:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: copy_scrub
+      x-from: members
+      summary: Advances the scrub of the replica of the VM with this ID. Only the VM's node may call this
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                age_ms: { type: integer, description: A scrub that finished within this time is sufficient }
+      responses:
+        "200":
+          description: The state of the scrub
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, finished, damaged, found_damage, on_battery]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  finished: { type: boolean }
+                  damaged: { type: boolean }
+                  found_damage: { type: boolean, description: "Damage was found within `age_ms`, and may have been repaired since" }
+                  on_battery: { type: boolean }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/recovery-points:
     parameters:
       - { $ref: '#/components/parameters/vm' }

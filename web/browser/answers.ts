@@ -269,6 +269,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     })),
   }),
   "GET /v1/vms/{vm}/recovery-points": () => ({ vm_id: uuid(1), recovery_points: [], unreachable: [] }),
+  "GET /v1/vms/{vm}/damage": () => ({ ranges: [], incomplete: false }),
   "GET /v1/vms/{vm}/snapshots": () => ({
     limit: 16,
     snapshots: [{ name: "before-upgrade", id: uuid(7000), created_unix_ms: NOW - 12 * MINUTE, guest: "frozen" }],

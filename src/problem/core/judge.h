@@ -154,6 +154,10 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
 void problem_judge_trashed(struct problem_list *list, const struct problem_node *node,
                            const struct ppn_vm_info *info);
 
+/* A part of problem_judge_vm: what scrubs have found. */
+void problem_judge_damage(struct problem_list *list, const struct problem_subject *subject,
+                          const char *node, const struct ppn_vm_status *status);
+
 /* A part of problem_judge_vm. Returns the alerts of which it cannot know. */
 uint32_t problem_judge_guest(struct problem_list *list, const struct problem_subject *subject,
                              const struct problem_node *node, const struct problem_vm *vm);

@@ -332,6 +332,7 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
                      PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN) | PROBLEM_UNKNOWN(SYNC);
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_corruption(&t);
+        problem_judge_damage(list, &t.subject, node->subject.name, t.status);
         judge_app(&t);
         judge_update(&t);
         judge_usb(&t);

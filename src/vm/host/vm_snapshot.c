@@ -435,6 +435,8 @@ static void finish(void *context, const struct ppn_failure *failure)
         vm_damage_of(restored)->inner_accepted = false;
         vm_unmark_corrupt(restored);
     }
+    if (request.verb == VM_SNAPSHOT_REVERT && !outcome.code && vm_hold_instance(op->hold))
+        vm_damage_replaced(vm_hold_instance(op->hold));
     vm_snapshot_abandon(op);
     request.done(request.context, made.state == VM_SNAPSHOT_READY ? &made : NULL,
                  outcome.code ? &outcome : NULL);

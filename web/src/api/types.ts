@@ -196,6 +196,15 @@ export interface Vm {
   copy_note?: string;
   copy_note_advice?: Advice;
   sync?: boolean;
+  disk_corrupt?: boolean;
+  damage_pending_bytes?: number;
+  damage_lost_bytes?: number;
+  damage_undecided_bytes?: number;
+  damaged_snapshot?: string;
+  repairs?: number;
+  repaired_unix_ms?: number;
+  scrubbed_unix_ms?: number;
+  scrubbing?: boolean;
   sync_state?: "off" | "idle" | "catching-up" | "in-step" | "paused" | "degraded" | "waiting" | "unknown";
   sync_note?: string;
   sync_cost?: string;

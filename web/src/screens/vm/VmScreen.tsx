@@ -17,6 +17,7 @@ import { useSealing } from "../shared/useSealing";
 import { Address } from "./Address";
 import { App, Updates } from "./AppCards";
 import { Details } from "./Details";
+import { DiskHealth } from "./DiskHealth";
 import { Power } from "./Power";
 import { Room } from "./Room";
 import { Safety } from "./Safety";
@@ -63,6 +64,7 @@ function VmCards({ vm, first, closed }: { vm: Vm; first: string | undefined; clo
         {!vm.app && vm.disk_usage && <Room vm={vm} />}
         {here && <Snapshots vm={vm} />}
         {here && <RecoveryPoints vm={vm} />}
+        {here && <DiskHealth vm={vm} />}
         {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
         <UsbDevices vm={vm} open={here && !closed} />
         <Details vm={vm} />

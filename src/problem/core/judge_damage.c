@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#include "problem/core/judge.h"
+
+/* The level rises when the owner has to decide, so that the alert is sent again. */
+enum { LEVEL_PENDING = 1, LEVEL_DECIDE };
+
+static void judge_ranges(struct problem_list *list, const struct problem_subject *subject,
+                         const char *node, const struct ppn_vm_status *status)
+{
+    const struct ppn_damage_status *damage = &status->damage;
+    enum ppn_replica_state replica = status->protection.replica_state;
+    enum problem_row row = PROBLEM_DAMAGE_PENDING;
+    uint64_t bytes = damage->pending_bytes;
+
+    if (damage->lost_bytes > 0) {
+        bool can_start = replica == PPN_REPLICA_CURRENT || replica == PPN_REPLICA_BEHIND;
+        row = can_start ? PROBLEM_DAMAGE_LOST_WITH_COPY : PROBLEM_DAMAGE_LOST;
+        bytes = damage->lost_bytes;
+    } else if (damage->undecided_bytes > 0) {
+        row = PROBLEM_DAMAGE_UNDECIDED;
+        bytes = damage->undecided_bytes;
+    }
+
+    PROBLEM_ADD_ROW(list, row, subject, node, PROBLEM_NUMBER(bytes >> 10))->level =
+        row == PROBLEM_DAMAGE_PENDING ? LEVEL_PENDING : LEVEL_DECIDE;
+}
+
+void problem_judge_damage(struct problem_list *list, const struct problem_subject *subject,
+                          const char *node, const struct ppn_vm_status *status)
+{
+    const struct ppn_damage_status *damage = &status->damage;
+    if (damage->metadata)
+        return; /* that has a problem of its own, and must be solved first */
+
+    if (damage->pending_bytes > 0 || damage->lost_bytes > 0 || damage->undecided_bytes > 0)
+        judge_ranges(list, subject, node, status);
+    else if (damage->snapshot[0])
+        PROBLEM_ADD(list, SNAPSHOT_DAMAGED, subject, node, damage->snapshot);
+
+    if (damage->scrub_overdue)
+        PROBLEM_ADD(list, SCRUB_OVERDUE, subject, node);
+}

@@ -1,0 +1,25 @@
+// tests/system/scrub/page starts this. The VM "books" has two damaged blocks, and its replica can repair one.
+import assert from "node:assert/strict";
+import { button, confirm, look, ppn, visit } from "./lab";
+import { go } from "./steps";
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "books", exact: true }).first().click();
+
+  await here.step("the damage that could not be repaired is listed, and accepted", async () => {
+    await page.getByText("has no verified copy").scrollIntoViewIfNeeded();
+    await look(page, "disk-health");
+    await button(page, "Accept the damage").click();
+    await confirm(page, "Accept the damage");
+    await button(page, "Accept the damage").waitFor({ state: "detached" });
+    assert.match(await ppn("n1", "history"), /accept damage +books/);
+  });
+
+  await here.step("a scrub repairs the other block", async () => {
+    await button(page, "Scrub now").click();
+    await confirm(page, "Scrub");
+    await page.getByText("Repaired 2 times").waitFor();
+  });
+});
