@@ -12,6 +12,7 @@
 #include "scrub/scrubs.h"
 #include "vm/host/vm_instance.h"
 #include "vm/replica/vm_replica_scrub.h"
+#include "vm/replica/vm_replica_snapshots.h"
 #include "vm/scrub/vm_scrub_helper.h"
 
 /* Returns a whole replica that the caller has sent, and of a VM that it still owns. Otherwise it

@@ -40,6 +40,7 @@ enum alert_kind {
     ALERT_RELEASE,
     ALERT_DIVERGED,
     ALERT_IMAGE, /* about a node, like ALERT_AWAY */
+    ALERT_DAMAGE, /* to a VM's disk */
     ALERT_KINDS
 };
 

@@ -23,6 +23,7 @@ static const struct {
     [ALERT_RESTARTED] = {"restarted", {"", " was restarted on another machine", ""}},
     [ALERT_DIVERGED] = {"diverged",
                         {"the failover of ", " missed some changes", " had missed some changes"}},
+    [ALERT_DAMAGE] = {"disk-damaged", {"the disk of ", " is damaged", " was damaged"}},
     [ALERT_REPLICA] = {"copy", {"the replica of ", " is too old", " was too old"}},
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},

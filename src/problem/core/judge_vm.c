@@ -328,7 +328,7 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     /* A partial list lacks the fields of apps and copies. */
     if (info->partial) {
         t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA) |
-                     PROBLEM_UNKNOWN(USB) | PROBLEM_UNKNOWN(GUEST_DISK) |
+                     PROBLEM_UNKNOWN(USB) | PROBLEM_UNKNOWN(GUEST_DISK) | PROBLEM_UNKNOWN(DAMAGE) |
                      PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN) | PROBLEM_UNKNOWN(SYNC);
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_corruption(&t);

@@ -319,11 +319,6 @@ bool vm_replica_has_checksums(const struct vm_replica *replica)
     return !replica->facts.checksums_missing && !replica->facts.checksums_given_up;
 }
 
-const char *vm_replica_directory(const struct vm_replica *replica)
-{
-    return replica->script.directory;
-}
-
 /* ---- adding and removing ---- */
 
 static struct vm_replica *add(struct vm_replicas *replicas, const struct ppn_request_id *id)

@@ -17,4 +17,3 @@ struct vm_replica_scrub vm_replica_scrub(struct vm_replica *replica, int64_t age
 /* Whether disk and checksums are those of the replica's point, so that they can be read. */
 bool vm_replica_is_settled(const struct vm_replica *replica);
 bool vm_replica_has_checksums(const struct vm_replica *replica);
-const char *vm_replica_directory(const struct vm_replica *replica);
