@@ -6,6 +6,7 @@
 
 #include "api/api_json.h"
 #include "node/api/action.h"
+#include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "replica/replicas.h"
 #include "scrub/replica_answer.h"
@@ -48,6 +49,19 @@ struct scrub_arguments {
 static const struct api_field scrub_fields[] = {
     {API_NUMBER(struct scrub_arguments, age_ms, "age_ms", INT64_MAX)}, API_FIELDS_END};
 
+/* The base image goes first, because its damage would otherwise be taken for the replica's. */
+static bool verifies_image(const struct node_flows *flows, struct vm_replica *replica, int64_t age_ms)
+{
+    struct ppn_hash image = vm_replica_status(replica).image_hash;
+    struct ppn_instant now = os_now(flows->pool->loop), since = {1};
+
+    if (age_ms < ppn_to_ms(ppn_between(since, now)))
+        since.ns = now.ns - ppn_ms(age_ms).ns;
+    return flows->pool->load.power != PPN_POWER_BATTERY &&
+           image_scrub_require(node_images_scrubber(flows->images), &image, since, NULL) ==
+               PPN_ERROR_BUSY;
+}
+
 static void scrub(const struct node_call *call)
 {
     const struct scrub_arguments *arguments = call->arguments;
@@ -55,7 +69,9 @@ static void scrub(const struct node_call *call)
     if (!replica)
         return;
 
-    struct vm_replica_scrub state = vm_replica_scrub(replica, arguments->age_ms);
+    struct vm_replica_scrub state = {0};
+    if (!verifies_image(call->flows, replica, arguments->age_ms))
+        state = vm_replica_scrub(replica, arguments->age_ms);
     api_reply_json(call->request,
                    json_pack("{s:b, s:b, s:b, s:b}", "finished", state.finished, "damaged",
                              state.damaged, "found_damage", state.found_damage, "on_battery",
