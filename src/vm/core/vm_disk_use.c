@@ -7,31 +7,26 @@
 _Static_assert(VM_USES < 32, "a set of uses has a bit for each");
 
 #define MOVING (VM_USE(OVERLAYS) | VM_USE(HANDOVER))
-/* Work that is never interrupted, and ends without waiting for anything else. */
-#define MAINTENANCE (VM_USE(CLEANUP) | VM_USE(CHECK) | VM_USE(REPAIR))
-/* Work that can start over, and so yields to what the owner asks for. */
-#define BACKGROUND (VM_USE(ROUND) | VM_USE(SCRUB))
-/* The disk's file may be replaced, resized or written by another program. */
-#define CHANGING                                                                                   \
-    (VM_USE(CREATION) | VM_USE(ADOPTION) | VM_USE(TASK) | VM_USE(ENCRYPTION) | VM_USE(GROWTH) |    \
-     VM_USE(OVERLAYS))
+/* QEMU has, or may still have, the jobs and exports of a round. */
+#define IN_ROUND (VM_USE(ROUND) | VM_USE(CLEANUP))
 /* HANDOVER is not listed, because a move that catches up needs a round of the locked VM. */
 #define BEFORE_ROUNDS                                                                              \
-    (CHANGING | VM_USE(TRANSITION) | VM_USE(QUIET) | VM_USE(MOVE) | VM_USE(LOG_CHANGE) |           \
-     VM_USE(CHECK) | VM_USE(REPAIR))
+    (VM_USE(CREATION) | VM_USE(ADOPTION) | VM_USE(TRANSITION) | VM_USE(TASK) | VM_USE(QUIET) |     \
+     VM_USE(ENCRYPTION) | VM_USE(GROWTH) | VM_USE(MOVE) | VM_USE(OVERLAYS) | VM_USE(LOG_CHANGE))
 
 static const struct rule {
     vm_disk_uses waits_for, interrupts;
 } rules[VM_USES] = {
-    [VM_USE_LAUNCH] = {VM_USE(CHECK) | VM_USE(REPAIR), BACKGROUND},
-    [VM_USE_TASK] = {MAINTENANCE | VM_USE(ADOPTION) | VM_USE(TRANSITION) | VM_USE(SHUTDOWN),
-                     BACKGROUND},
+    /* What the owner asks for interrupts a round, which can start over. */
+    [VM_USE_LAUNCH] = {0, VM_USE(ROUND)},
+    [VM_USE_TASK] = {VM_USE(CLEANUP) | VM_USE(ADOPTION) | VM_USE(TRANSITION) | VM_USE(SHUTDOWN),
+                     VM_USE(ROUND)},
     [VM_USE_SNAPSHOT] = {MOVING, 0},
     [VM_USE_ENCRYPTION] = {MOVING | VM_USE(CREATION) | VM_USE(ENCRYPTION), 0},
-    [VM_USE_MOVE] = {MAINTENANCE | VM_USE(ADOPTION), BACKGROUND},
-    [VM_USE_GROWTH] = {MAINTENANCE | MOVING | VM_USE(ADOPTION) | VM_USE(TASK) | VM_USE(READER) |
+    [VM_USE_MOVE] = {VM_USE(CLEANUP) | VM_USE(ADOPTION), VM_USE(ROUND)},
+    [VM_USE_GROWTH] = {MOVING | VM_USE(CLEANUP) | VM_USE(ADOPTION) | VM_USE(TASK) | VM_USE(READER) |
                            VM_USE(ENCRYPTION),
-                       BACKGROUND},
+                       VM_USE(ROUND)},
 
     [VM_USE_CLEANUP] = {MOVING, 0},
     [VM_USE_ROUND] = {BEFORE_ROUNDS | VM_USE(SHUTDOWN), 0},
@@ -39,20 +34,12 @@ static const struct rule {
 
     /* The filter stays as it is during a task, because the recovery of a snapshot depends on it. */
     [VM_USE_LOG] = {MOVING | VM_USE(CATCH_UP), 0},
-    [VM_USE_LOG_ATTACH] = {MAINTENANCE | VM_USE(ROUND) | VM_USE(TASK) | MOVING | VM_USE(CATCH_UP) |
-                               VM_USE(GROWTH),
-                           0},
-    [VM_USE_LOG_DETACH] = {MAINTENANCE | VM_USE(ROUND) | VM_USE(TASK), 0},
-    [VM_USE_LOG_YIELD] = {MAINTENANCE | VM_USE(ROUND), 0},
+    [VM_USE_LOG_ATTACH] = {IN_ROUND | MOVING | VM_USE(TASK) | VM_USE(CATCH_UP) | VM_USE(GROWTH), 0},
+    [VM_USE_LOG_DETACH] = {IN_ROUND | VM_USE(TASK), 0},
+    [VM_USE_LOG_YIELD] = {IN_ROUND, 0},
 
-    /* A launch may be waiting for a check, and a move for a repair, so neither is waited for. */
-    [VM_USE_CHECK] = {CHANGING | VM_USE(CLEANUP) | VM_USE(REPAIR) | VM_USE(ROUND) |
-                          VM_USE(LOG_CHANGE),
-                      VM_USE(SCRUB)},
-    [VM_USE_REPAIR] = {CHANGING | VM_USE(CLEANUP) | VM_USE(CHECK) | VM_USE(HANDOVER) |
-                           VM_USE(TRANSITION) | VM_USE(LOG_CHANGE),
-                       BACKGROUND},
-    [VM_USE_SCRUB] = {~VM_USE(SCRUB), 0},
+    /* A scrub yields to everything, except that it shares the disk with rounds as they do. */
+    [VM_USE_SCRUB] = {~VM_USE(ROUND), 0},
 };
 
 static enum vm_disk_use first_of(vm_disk_uses uses)

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Decides who may use a VM's disk now. Work names its own use and the set of uses that are present,
- * and one table answers: go, wait for X, or X must yield. vm/host/vm_disk_claim.h collects the set.
+ * and one table answers: go, wait for X, or X must yield. vm/host/vm_disk_present.h collects the set.
  *
  * Invariants, which tests/unit/vm/disk_use_test.c checks:
  * - Of two uses that conflict, neither may begin while the other is present.
@@ -44,9 +44,7 @@ enum vm_disk_use {
     VM_USE_LOG_ATTACH,
     VM_USE_LOG_DETACH,
     VM_USE_LOG_YIELD, /* detaching it because other work is waiting for that */
-    VM_USE_CHECK,     /* checking the qcow2 metadata */
-    VM_USE_REPAIR,    /* rewriting damaged blocks */
-    VM_USE_SCRUB,
+    VM_USE_SCRUB,     /* it reads and repairs inside rounds, and so is present as ROUND */
     VM_USES
 };
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "vm/host/vm_disk_claim.h"
+#include "vm/host/vm_disk_present.h"
+
 #include "vm/host/vm_instance.h"
 
 /* A task that only reads the disk, perhaps for hours, runs beside rounds. It gets a head start,
@@ -17,7 +18,7 @@ static bool needs_quiet(const struct vm_instance *instance)
 vm_disk_uses vm_disk_present_beside_log(const struct vm_instance *instance)
 {
     const struct vm *vm = &instance->vm;
-    vm_disk_uses uses = vm_core_uses(vm) | instance->disk_claims;
+    vm_disk_uses uses = vm_core_uses(vm);
     bool connected = vm_qmp_negotiated(instance->qmp);
 
     if (instance->find_tries > 0)

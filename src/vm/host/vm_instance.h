@@ -10,7 +10,7 @@
 #include "os/os_worker.h"
 #include "vm/core/vm.h"
 #include "vm/guest/vm_fat.h"
-#include "vm/host/vm_disk_claim.h"
+#include "vm/host/vm_disk_present.h"
 #include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_cds.h"
 #include "vm/host/vm_clock.h"
@@ -57,8 +57,7 @@ struct vm_instance {
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
     enum { VM_FILES_OLD, VM_FILES_REPLACING, VM_FILES_NEW } files; /* vm_conversion.h */
-    bool rounds_paused;       /* by its hold */
-    vm_disk_uses disk_claims; /* vm_disk_claim.h */
+    bool rounds_paused; /* by its hold */
     uint32_t find_tries;
     struct vm_event removal; /* one that came during the search for its process; TIME: none */
     struct os_timer timer;   /* the core's deadline */

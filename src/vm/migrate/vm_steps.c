@@ -28,13 +28,10 @@ bool vm_has_process(const struct vm_script *script)
 
 bool vm_move_waits(struct vm_script *script)
 {
-    struct vm_disk_answer answer = vm_disk_ask(vm_instance_of(script), VM_USE_MOVE);
-    if (answer.verdict == VM_DISK_GO)
+    if (vm_disk_may(vm_instance_of(script), VM_USE_MOVE))
         return false;
 
-    /* A check or a repair takes as long as the disk needs, so that wait has no time limit. */
-    bool unlimited = answer.other == VM_USE_CHECK || answer.other == VM_USE_REPAIR;
-    vm_script_wait(script, unlimited ? NULL : "the VM's QEMU does not answer");
+    vm_script_wait(script, "the VM's QEMU does not answer");
     return true;
 }
 

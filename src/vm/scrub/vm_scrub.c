@@ -383,7 +383,7 @@ static bool may_scrub(const struct vm_scrubbed *vm, const struct vm_instance *in
             return false;
 
     return vm_scrub_may_read(instance->host) &&
-           vm_disk_allows(VM_USE_SCRUB, vm_disk_present(instance) & ~VM_USE(ROUND));
+           vm_disk_may(instance, VM_USE_SCRUB);
 }
 
 static void run_next(struct vm_scrubbed *vm, const struct vm_instance *instance)

@@ -17,7 +17,7 @@ static enum vm_disk_use shown_as(enum vm_disk_use use)
         return VM_USE_LOG_CHANGE;
     if (use == VM_USE_LAUNCH)
         return VM_USE_TRANSITION;
-    return use == VM_USE_LAST_ROUND ? VM_USE_ROUND : use;
+    return use == VM_USE_LAST_ROUND || use == VM_USE_SCRUB ? VM_USE_ROUND : use;
 }
 
 Test(disk_use, conflicting_work_never_overlaps)
@@ -26,7 +26,7 @@ Test(disk_use, conflicting_work_never_overlaps)
     const vm_disk_uses filter = VM_USE(LOG_ATTACH) | VM_USE(LOG_DETACH) | VM_USE(LOG_YIELD);
     const vm_disk_uses conflicts[VM_USES] = {[VM_USE_ROUND] = writers | filter,
                                              [VM_USE_LAST_ROUND] = writers | filter,
-                                             [VM_USE_SCRUB] = writers};
+                                             [VM_USE_SCRUB] = writers | filter};
 
     for (enum vm_disk_use a = 0; a < VM_USES; a++)
         for (enum vm_disk_use b = 0; b < VM_USES; b++)
