@@ -1855,6 +1855,7 @@ paths:
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 backup: { type: string, description: The full ID of one of this VM's backups }
+                accept_damage: { type: boolean, description: 'Restore what is readable of a damaged backup. If anything is lost, the result has "damage", with "lost_bytes", "gaps" (each with "offset" and "bytes") and "lost_files" (uefi-vars, tpm-state)' }
                 place: { type: string, description: The backup destination. Optional if the pool has only one }
                 grace_seconds: { type: integer, minimum: 0, maximum: 3600 }
       responses:
@@ -2001,7 +2002,7 @@ paths:
         - { name: place, in: query, schema: { type: string }, description: The backup destination's key or location. Optional if the pool has only one destination }
       responses:
         "200":
-          description: An object with "place" and "backups". Each backup has "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes", "this_pool" and "encrypted"
+          description: An object with "place" and "backups". Each backup has "id", "vm", "name", "sequence", "time_unix_ms", "data_bytes", "this_pool", "encrypted", "damaged" (as far as verification has found) and "lost_bytes" (an upper bound)
           content:
             application/json:
               schema: { type: object }
@@ -2098,6 +2099,11 @@ paths:
     get:
       operationId: backup_places
       summary: Lists the pool's backup destinations
+      description: |
+        Each destination also has "deletions" (each with "vm", "name" and "due_unix_ms") and "verification", with:
+        "verified_unix_ms" and "read_bytes" of the last run; "completed_unix_ms" of the last full pass; "total_bytes";
+        "limit_bytes", "default_limit" and "rotation_weeks"; "damage_unix_ms", "repaired_files" and "damaged_backups";
+        "lost_backups", which recently became unlistable; and "note", which explains a failure. A time of 0 means never.
       responses:
         "200":
           description: An object with "node" (this node) and "places". Each destination has "key", "location", "kind" (folder, sftp, s3 or smb), "repository" and "phrase", which says whether the recovery phrase opens it (opens, pending, failed, needed if the phrase must be entered once, or none if the pool has no phrase)
@@ -2297,6 +2303,71 @@ paths:
             application/json:
               schema: { type: object }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places/{key}/verify:
+    parameters:
+      - { name: key, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: backup_verify
+      x-from: members
+      summary: Starts a task that reads back a destination and repairs it. Requires the `backup-verification` feature
+      description: The task fails with `corrupt` if a backup has lost data. Its result contains "place" and "verification".
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                share: { type: boolean, description: Read only the next weekly share }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places/{key}/verify-limit:
+    parameters:
+      - { name: key, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: backup_verify_limit
+      summary: Sets how much the weekly verification may read from a destination
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                limit_bytes: { type: integer, nullable: true, minimum: 0, description: "0 turns it off, and null removes the limit. If omitted, the default applies" }
+      responses:
+        "200":
+          description: The limit is stored
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-places/{key}/deletions/{id}:
+    parameters:
+      - { name: key, in: path, required: true, schema: { type: string } }
+      - { name: id, in: path, required: true, schema: { type: string }, description: The ID of a removed VM }
+    post:
+      operationId: backup_delete
+      summary: Deletes all of the VM's backups from the destination after seven days
+      description: Fails with `conflict` if the VM is still in the pool. Repeating the request does not restart the wait.
+      responses:
+        "200":
+          description: The deletion is pending
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: backup_keep
+      summary: Cancels a pending deletion
+      responses:
+        "200":
+          description: The backups are kept
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/backup-places/{key}/page:
     parameters:
       - { name: key, in: path, required: true, schema: { type: string } }
@@ -2369,6 +2440,7 @@ paths:
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 backup: { type: string, description: The backup's full ID }
+                accept_damage: { type: boolean, description: 'Restore what is readable of a damaged backup. If anything is lost, the result has "damage", with "lost_bytes", "gaps" (each with "offset" and "bytes") and "lost_files" (uefi-vars, tpm-state)' }
                 place: { type: string, description: The backup destination. Optional if the pool has only one }
                 name: { type: string, description: "Defaults to the original name, or to NAME-restored if that name is taken" }
                 stopped: { type: boolean }

@@ -17,6 +17,7 @@ struct node_backups {
     struct node_escrow *escrow;
     struct node_backup_sources *sources;
     struct node_remote_job_host *remote_jobs;
+    struct node_verifier *verifier; /* opened by the schedule, whose report it shares */
     struct node_usb *usb;
     LIST_HEAD(, node_repository_change) changes;
     struct node_backup *first; /* the running backup, followed by the waiting ones */

@@ -8,6 +8,7 @@
 #include "base/features.h"
 #include "base/json.h"
 #include "base/step.h"
+#include "node/api/action.h"
 #include "node/api/rpc.h"
 #include "node/transfer/tunnel.h"
 #include "os/os_file.h"
@@ -206,8 +207,13 @@ static bool choose_verb(struct node_remote_job *remote)
 static void ask(void *context)
 {
     struct node_remote_job *remote = context;
-    if (!choose_verb(remote) ||
-        !node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body))
+    struct ppn_failure failure;
+    bool known = choose_verb(remote);
+    if (known && remote->begins == 0 && json_object_get(remote->body, "accept_damage") != NULL &&
+        node_check_features(remote->config.flows->pool, &remote->call.member,
+                            PPN_FEATURE_BACKUP_VERIFICATION, &failure) != PPN_OK)
+        fail(remote, &failure);
+    else if (!known || !node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body))
         on_answer(remote, NULL, NULL);
 }
 
@@ -234,6 +240,8 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
     remote->body = json_pack("{s:s, s:s, s:s, s:O*}", "errand", id, "verb", verb, "place",
                              config->repo->location.text, "backup",
                              json_object_get(config->order, "snapshot"));
+    if (json_is_true(json_object_get(config->order, "accept_damage")))
+        (void)json_object_set_new(remote->body, "accept_damage", json_true());
     if (remote->body == NULL ||
         (config->directory != NULL &&
          !ppn_text_copy(remote->directory, sizeof(remote->directory), config->directory))) {

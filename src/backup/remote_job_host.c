@@ -30,7 +30,7 @@ struct remote {
     struct restic_repository repo;
     char snapshot[RESTIC_ID_TEXT];
     struct node_tunnel *tunnel; /* of a dump, or of a disk that is served */
-    bool serves;
+    bool serves, accept_damage;
     struct node_restic *job;
     uint64_t done_bytes, total_bytes;
     json_t *ready;
@@ -125,7 +125,8 @@ static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
         stop_serving(remote->host);
     remote->job =
         node_restic_order(remote->host->restics, &work,
-                          json_pack("{s:s, s:s}", "verb", verb, "snapshot", remote->snapshot));
+                          json_pack("{s:s, s:s, s:b}", "verb", verb, "snapshot", remote->snapshot,
+                                    "accept_damage", remote->accept_damage));
     if (remote->job == NULL)
         remote->failure = no_memory;
 }
@@ -139,6 +140,7 @@ static void expect_tunnel(struct remote *remote, const struct node_remote_job_re
                                         .ready = on_tunnel};
     struct ppn_failure failure;
     remote->repo = *request->repo;
+    remote->accept_damage = request->accept_damage;
     memcpy(remote->snapshot, request->snapshot, sizeof(remote->snapshot));
     if (node_tunnel_expect(remote->host->flows->transfers, &config, &remote->tunnel, &failure))
         remote->failure = failure;

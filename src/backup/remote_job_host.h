@@ -26,6 +26,7 @@ struct node_remote_job_request {
     enum node_remote_job_verb verb;
     const struct restic_repository *repo;
     char snapshot[RESTIC_ID_TEXT];
+    bool accept_damage; /* for a dump */
 };
 
 /* The caller has checked that the asker may read backups, and that the folder is this machine's.

@@ -12,7 +12,9 @@
 
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
+#include "backup/verify.h"
 #include "base/advice_json.h"
+#include "base/json.h"
 #include "encryption/keys/sealing.h"
 #include "node/api/rpc.h"
 #include "os/os_child.h"
@@ -154,6 +156,11 @@ static void take_answer(struct node_restic *job, const json_t *answer)
         stop_child(job);
         node_remote_job_hang_up(job->remote);
     } else {
+        if (failed ? failure.code == PPN_ERROR_CORRUPT : json_object_get(answer, "damage") != NULL)
+            node_verify_suspect(job->restics->flows->backups,
+                                ppn_json_text(json_object_get(job->order, "place"), "location"),
+                                ppn_json_text(job->order, "snapshot"),
+                                json_object_get(answer, "suspects"));
         finish(job, &result, failed ? &failure : NULL);
     }
     free(snapshots);
@@ -358,9 +365,9 @@ struct node_restic *node_restic_run(struct node_restics *restics,
                              json_pack("{s:s, s:o}", "verb", "run", "arguments", list));
 }
 
-struct node_restic *node_restic_fetch(struct node_restics *restics,
-                                      const struct node_restic_request *request,
-                                      const char *snapshot, const char *directory)
+static struct node_restic *fetch(struct node_restics *restics,
+                                 const struct node_restic_request *request, const char *snapshot,
+                                 const char *directory, bool accept_damage)
 {
     json_t *order = json_pack("{s:s, s:s, s:s++}", "verb", "fetch", "snapshot", snapshot, "disk",
                               directory, "/", vm_manifest_file_name(VM_MANIFEST_DISK));
@@ -368,7 +375,22 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
         const char *name = vm_firmware_state_kind(which)->name;
         (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
     }
+    (void)json_object_set_new(order, "accept_damage", json_boolean(accept_damage));
     return run_remotely(node_restic_order(restics, request, order), request->repo, directory);
+}
+
+struct node_restic *node_restic_fetch(struct node_restics *restics,
+                                      const struct node_restic_request *request,
+                                      const char *snapshot, const char *directory)
+{
+    return fetch(restics, request, snapshot, directory, false);
+}
+
+struct node_restic *node_restic_salvage(struct node_restics *restics,
+                                        const struct node_restic_request *request,
+                                        const char *snapshot, const char *directory)
+{
+    return fetch(restics, request, snapshot, directory, true);
 }
 
 struct node_restic *node_restic_describe(struct node_restics *restics,

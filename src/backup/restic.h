@@ -58,6 +58,10 @@ struct node_restic *node_restic_run(struct node_restics *restics,
 struct node_restic *node_restic_fetch(struct node_restics *restics,
                                       const struct node_restic_request *request,
                                       const char *snapshot, const char *directory);
+/* The same, but it skips what is damaged, and describes that in "damage" of the answer. */
+struct node_restic *node_restic_salvage(struct node_restics *restics,
+                                        const struct node_restic_request *request,
+                                        const char *snapshot, const char *directory);
 /* Reads only the manifest of a snapshot, into result->manifest. It does not wait for its turn. */
 struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const struct node_restic_request *request,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/restore_gaps.h"
 #include "base/features.h"
 #include "node/vms/hardware_ids.h"
 
@@ -23,9 +24,12 @@ static void on_done(void *context, const struct node_restic_result *result,
                     const struct ppn_failure *failure)
 {
     struct node_clone_fetch fetch = ((struct fetching *)context)->fetch;
-    (void)result;
+    json_t *damage = node_restore_note_gaps(fetch.task, result);
     free(context);
-    fetch.done(fetch.context, failure);
+    if (damage != NULL)
+        fetch.done_with_gaps(fetch.context, damage);
+    else
+        fetch.done(fetch.context, failure);
 }
 
 static void *begin(void *context, const struct node_clone_fetch *fetch, struct ppn_failure *failure)
@@ -37,8 +41,8 @@ static void *begin(void *context, const struct node_clone_fetch *fetch, struct p
     struct node_restic_request request = {&repo, fetching, on_done, on_progress, 0};
     if (fetching != NULL) {
         fetching->fetch = *fetch;
-        fetching->job = node_restic_fetch(node_backups_restics(context), &request,
-                                          fetch->order->backup, fetch->folder);
+        fetching->job = (fetch->order->accept_gaps ? node_restic_salvage : node_restic_fetch)(
+            node_backups_restics(context), &request, fetch->order->backup, fetch->folder);
         if (fetching->job != NULL)
             return fetching;
     }

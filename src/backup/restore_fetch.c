@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "backup/restore_gaps.h"
 #include "base/step.h"
 #include "os/os_file.h"
 
@@ -31,6 +32,7 @@ static void on_fetched(void *context, const struct node_restic_result *result,
     const struct ppn_vm_config *now = &fetch->config;
     const struct ppn_vm_config *then = failure == NULL ? &result->manifest->config : NULL;
     fetch->job = NULL;
+    fetch->damage = node_restore_note_gaps(fetch->task, result);
     if (then != NULL && memcmp(then->lock.key_id, now->lock.key_id, sizeof(now->lock.key_id)) != 0)
         refuse(fetch, "it has another key");
     else if (then != NULL && then->demand.disk_bytes > now->demand.disk_bytes)
@@ -44,8 +46,8 @@ static void fetch_disk(struct node_restore_fetch *fetch)
     struct node_restic_request request = {&fetch->repo, fetch, on_fetched, on_progress, 0};
     struct ppn_failure failure = no_memory;
     if (os_directory_make(fetch->folder, 0700, &failure) == PPN_OK)
-        fetch->job = node_restic_fetch(node_backups_restics(fetch->backups), &request,
-                                       fetch->backup, fetch->folder);
+        fetch->job = (fetch->accept_damage ? node_restic_salvage : node_restic_fetch)(
+            node_backups_restics(fetch->backups), &request, fetch->backup, fetch->folder);
     if (fetch->job == NULL)
         fetch->done(fetch->context, &failure);
 }

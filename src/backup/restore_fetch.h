@@ -16,6 +16,8 @@ struct node_restore_fetch {
     struct ppn_request_id vm;
     struct ppn_vm_config config;
     const char *place, *backup, *folder; /* valid until `done` */
+    struct node_task *task;
+    bool accept_damage;
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
     /* Called once, perhaps before node_restore_fetch_begin returns. The caller deletes the folder. */
@@ -23,6 +25,7 @@ struct node_restore_fetch {
 
     struct restic_repository repo;
     struct node_restic *job;
+    json_t *damage; /* during `done`: the gaps (restore_gaps.h), or NULL */
 };
 
 void node_restore_fetch_begin(struct node_restore_fetch *fetch);

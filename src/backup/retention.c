@@ -7,12 +7,13 @@
 #include <time.h>
 
 #include "backup/schedule_setting.h"
+#include "backup/verify.h"
 #include "base/log.h"
 #include "node/vms/directory.h"
 
 /* Prune always deletes wholly unused pack files. These options limit how much it repacks. */
-static const char *const prune[] = {"prune", "--max-unused", "10%", "--max-repack-size", "2G",
-                                    NULL};
+const char *const retention_prune_arguments[] = {
+    "prune", "--max-unused", "10%", "--max-repack-size", "2G", NULL};
 
 bool retention_waits(const struct report_event *waited)
 {
@@ -97,6 +98,8 @@ static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
                 .sequence = snapshot->sequence,
                 .unix_ms = snapshot->unix_ms,
                 .pinned = tested[0] != '\0' && strncmp(snapshot->id, tested, strlen(tested)) == 0,
+                .damaged = node_verify_is_damaged(retention->backups, retention->event.repo,
+                                                  snapshot->id, NULL),
                 .index = i};
     }
     (void)backup_retain(&retention->rule, choice->items, count);
@@ -191,6 +194,8 @@ void node_retention_work(struct node_retention *retention, const struct restic_r
     retention->event = (struct report_event){.at_ms = now.unix_ms};
     retention->more = false;
     restic_repository_key(repo->location.text, retention->event.repo);
+    if (!node_verify_may_forget(retention->backups, key))
+        return;
     const struct report_event *pruned = node_report_find(report, NULL, REPORT_PRUNED, key);
     bool forgotten = node_report_find(report, NULL, REPORT_FORGOT, key)->order > pruned->order ||
                      pruned->note[0] != '\0';
@@ -198,9 +203,10 @@ void node_retention_work(struct node_retention *retention, const struct restic_r
         node_report_find(report, NULL, REPORT_THINNED, key)->order) {
         request.done = on_listed;
         retention->job = node_restic_list(restics, &request);
-    } else if (backup_prune_due(now, pruned->at_ms, forgotten, full)) {
+    } else if (backup_prune_due(now, pruned->at_ms, forgotten, full) &&
+               node_verify_may_prune(retention->backups, key, full)) {
         request.done = on_pruned;
-        retention->job = node_restic_run(restics, &request, prune);
+        retention->job = node_restic_run(restics, &request, retention_prune_arguments);
     }
 }
 

@@ -52,6 +52,8 @@ struct node_retention {
     struct retention_entry entries[RETENTION_FORGET_MAX]; /* one for each backup being deleted */
 };
 
+extern const char *const retention_prune_arguments[];
+
 /* Whether the waiting period that this REPORT_WAITED event counts is still running. */
 bool retention_waits(const struct report_event *waited);
 

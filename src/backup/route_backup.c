@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "backup/deletion.h"
 #include "backup/escrow.h"
+#include "backup/verify.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
@@ -151,6 +153,7 @@ static const struct api_field remote_job_fields[] = {
     {API_TEXT(struct remote_job_arguments, verb, "verb")},
     {API_TEXT(struct remote_job_arguments, text, "place")},
     {API_TEXT(struct remote_job_arguments, request.snapshot, "backup")},
+    {API_BOOL(struct remote_job_arguments, request.accept_damage, "accept_damage")},
     API_FIELDS_END};
 
 static void read_remote_job(struct api_fields *fields, void *context)
@@ -201,19 +204,26 @@ struct listing {
     struct api_request *request;
     struct node_restic *job;
     struct ppn_hash pool;
+    const struct node_backups *backups;
     char repo[RESTIC_LOCATION_MAX + 1];
 };
 
-static json_t *backup_json(const struct restic_snapshot *snapshot, const struct ppn_hash *pool)
+static json_t *backup_json(const struct restic_snapshot *snapshot, const struct listing *listing)
 {
-    char vm[PPN_UUID_TEXT];
+    const struct ppn_hash *pool = &listing->pool;
+    char vm[PPN_UUID_TEXT], key[RESTIC_REPOSITORY_KEY_TEXT];
+    uint64_t lost_bytes;
+    restic_repository_key(listing->repo, key);
+    bool damaged = node_verify_is_damaged(listing->backups, key, snapshot->id, &lost_bytes);
     ppn_request_id_text(&snapshot->vm, vm);
-    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b}", "id", snapshot->id, "vm", vm,
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:I}", "id", snapshot->id,
+                     "vm", vm,
                      "name", snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms,
                      "data_bytes", (json_int_t)snapshot->data_bytes, "sequence",
                      (json_int_t)snapshot->sequence, "this_pool",
                      ppn_hash_equal(&snapshot->pool, pool), "encrypted",
-                     snapshot->format == RESTIC_FORMAT_ENCRYPTED);
+                     snapshot->format == RESTIC_FORMAT_ENCRYPTED, "damaged", damaged, "lost_bytes",
+                     (json_int_t)lost_bytes);
 }
 
 static void on_listed(void *context, const struct node_restic_result *result,
@@ -223,7 +233,7 @@ static void on_listed(void *context, const struct node_restic_result *result,
     json_t *list = failure == NULL ? json_array() : NULL;
     for (size_t i = 0; list != NULL && i < result->count; i++)
         if (result->snapshots[i].complete &&
-            json_array_append_new(list, backup_json(&result->snapshots[i], &listing->pool)) != 0)
+            json_array_append_new(list, backup_json(&result->snapshots[i], listing)) != 0)
             failure = &no_memory;
     api_request_watch(listing->request, &(struct api_watch){.context = NULL});
     if (failure != NULL)
@@ -260,6 +270,7 @@ static void run_list(const struct node_call *call)
     struct listing *listing = calloc(1, sizeof(*listing));
     if (listing != NULL) {
         *listing = (struct listing){.request = call->request, .pool = call->flows->pool->network};
+        listing->backups = call->flows->backups;
         (void)ppn_text_copy(listing->repo, sizeof(listing->repo), repo->location.text);
         listing->job =
             node_restic_list(node_backups_restics(call->flows->backups),
@@ -288,6 +299,17 @@ static json_t *repo_json(const struct restic_repository *repo)
                      kinds[repo->location.kind], "repository", repo->repository);
 }
 
+static json_t *with_verification(const struct node_backups *backups,
+                                 const struct restic_repository *repo, json_t *shown)
+{
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+
+    restic_repository_key(repo->location.text, key);
+    (void)json_object_set_new(shown, "verification", node_verify_json(backups, repo));
+    (void)json_object_set_new(shown, "deletions", node_deletions_json(backups, key));
+    return shown;
+}
+
 static void run_repositories(const struct node_call *call)
 {
     struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
@@ -296,7 +318,7 @@ static void run_repositories(const struct node_call *call)
     json_t *list = json_array();
     for (uint32_t cursor = 0; node_repository_next(call->flows->backups, &cursor, repo);) {
         enum node_escrow_state escrow = node_escrow_state(call->flows->backups, repo, NULL);
-        json_t *entry = repo_json(repo);
+        json_t *entry = with_verification(call->flows->backups, repo, repo_json(repo));
         (void)json_object_set_new(entry, "phrase", json_string(node_escrow_state_name(escrow)));
         (void)json_array_append_new(list, entry);
     }

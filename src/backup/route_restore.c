@@ -30,6 +30,7 @@ struct arguments {
     bool stopped, as_it_was;
     bool unique;
     struct ppn_vm_change change;
+    bool accept_damage;
 };
 
 struct restore {
@@ -48,6 +49,7 @@ static const struct api_field restore_fields[] = {
     {API_TEXT(struct arguments, repo, "place")},
     {API_CHECKED(struct arguments, backup, "backup", restic_id_valid, RESTIC_ID_RULE),
      .required = true},
+    {API_BOOL(struct arguments, accept_damage, "accept_damage")},
     {API_BOOL(struct arguments, unique, "unique")},
     {API_BOOL(struct arguments, stopped, "stopped")},
     {API_BOOL(struct arguments, as_it_was, "as_it_was")},
@@ -146,6 +148,7 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     struct ppn_vm_config *config = &restore->order.manifest.config;
     struct ppn_vm_info other;
     node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
+    restore->order.accept_gaps = restore->arguments.accept_damage;
     restore->order.stopped = restore->arguments.stopped;
     restore->hardware_id = manifest->config.demand.hardware_id;
     choose_name(flows, config->name);
@@ -174,6 +177,10 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
     const struct restore *restore = context;
     const struct node_pool *pool = restore->flows->pool;
     if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_may_hear(pool, node))
+        return 0;
+    if (restore->arguments.accept_damage &&
+        node_check_features(pool, node, PPN_FEATURE_BACKUP_VERIFICATION,
+                            &(struct ppn_failure){0}) != PPN_OK)
         return 0;
 
     struct ppn_failure unused;

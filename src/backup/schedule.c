@@ -8,6 +8,7 @@
 #include "backup/flow.h"
 #include "backup/schedule_state.h"
 #include "backup/usb_client.h"
+#include "backup/verify.h"
 #include "base/log.h"
 #include "base/retry.h"
 #include "node/pool/shared_settings.h"
@@ -242,7 +243,8 @@ static bool backup_is_due(const struct search *search, const struct node_vm *vm)
         status->created_unix_ms < search->now.unix_ms + FIRST_BOOT_S * INT64_C(1000) &&
         status->created_unix_ms > schedule->setting.since_ms;
     return schedule_covers(&vm->info) && !first_boot &&
-           (failed || backup_due(&schedule->setting.plan, search->now, made->at_ms)) &&
+           (failed || node_verify_needs_backup(schedule->backups, made) ||
+            backup_due(&schedule->setting.plan, search->now, made->at_ms)) &&
            (is_self(schedule, &vm->node) || node_member_alive(schedule->flows->pool, &vm->node));
 }
 
@@ -446,7 +448,8 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
         return NULL;
     schedule->report =
         node_report_open(flows->pool, shared, flows->directory, on_settings, schedule);
-    if (schedule->report == NULL) {
+    if (schedule->report == NULL || !node_verifier_open(backups, schedule->report, history)) {
+        node_report_close(schedule->report);
         free(schedule);
         return NULL;
     }
@@ -485,6 +488,7 @@ void node_schedule_close(struct node_schedule *schedule)
     node_retention_cancel(&schedule->retention);
     node_retention_cancel(&schedule->second->retention);
     node_restic_cancel(schedule->disks.job);
+    node_verifier_close(schedule->backups);
     node_shared_forget(schedule->shared, schedule);
     node_report_close(schedule->report);
     free(schedule);

@@ -19,6 +19,7 @@ struct arguments {
     bool allow_rented;
     uint32_t grace_seconds;
     char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
+    bool accept_damage;
 };
 
 static struct vm_host *host_of(const struct node_flows *flows)
@@ -190,9 +191,23 @@ const struct node_action node_action_restore_point = {.feature = PPN_FEATURE_REC
 static const struct api_field restore_fields[] = {
     {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
     {API_TEXT(struct arguments, place, "place")},
+    {API_BOOL(struct arguments, accept_damage, "accept_damage")},
     {API_CHECKED(struct arguments, backup, "backup", restic_id_valid, RESTIC_ID_RULE),
      .required = true},
     API_FIELDS_END};
+
+static void prepare_restore_into(struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct ppn_failure failure;
+
+    if (arguments->accept_damage &&
+        node_check_features(call->flows->pool, &call->vm.node, PPN_FEATURE_BACKUP_VERIFICATION,
+                            &failure) != PPN_OK)
+        node_call_fail(call, &failure);
+    else
+        node_call_proceed(call);
+}
 
 static void run_restore_into(const struct node_call *call)
 {
@@ -213,6 +228,8 @@ static void run_restore_into(const struct node_call *call)
     } else if (may_begin(call, VM_SNAPSHOT_REVERT, "")) {
         struct node_task_step first = node_restore_into_first_step(
             repo.location.text, arguments->backup, arguments->grace_seconds);
+        if (arguments->accept_damage)
+            (void)json_object_set_new(first.state, "accept_damage", json_true());
         node_call_begin_task(call, &node_restore_into_kind, &first);
     }
 }
@@ -222,4 +239,5 @@ const struct node_action node_action_restore_into = {.feature = PPN_FEATURE_REST
                                                      .kind = &node_restore_into_kind,
                                                      .arguments_size = sizeof(struct arguments),
                                                      .fields = restore_fields,
+                                                     .prepare = prepare_restore_into,
                                                      .run = run_restore_into};

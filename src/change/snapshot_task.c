@@ -143,7 +143,8 @@ static void succeed(void *context)
         message = json_sprintf("%s is back at %s%s. Its state before is the snapshot %s.", vm,
                                work->name, guest, work->made.name);
     end(work, NULL,
-        json_pack("{s:o, s:o*}", "message", message, "snapshot",
+        json_pack("{s:o, s:O*, s:o*}", "message", message, "damage",
+                  json_object_get(node_task_state(work->task), "damage"), "snapshot",
                   work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
 }
 
@@ -271,6 +272,8 @@ static void on_fetched(void *context, const struct ppn_failure *failure)
     } else {
         json_t *state = json_deep_copy(node_task_state(work->task));
         work->ran = vm_host_find(work->host, node_task_vm(work->task), &vm) && runs(&vm);
+        if (work->fetch.damage != NULL)
+            (void)json_object_set(state, "damage", work->fetch.damage);
         (void)json_object_set_new(state, "ran", json_boolean(work->ran));
         node_task_step(work->task, &(struct node_task_step){BEGUN, "Replacing the disk", state});
     }
@@ -293,6 +296,9 @@ static void fetch(void *context)
                                               .context = work,
                                               .progress = on_fetch_progress,
                                               .done = on_fetched};
+    work->fetch.task = work->task;
+    work->fetch.accept_damage =
+        json_is_true(json_object_get(node_task_state(work->task), "accept_damage"));
     node_restore_fetch_begin(&work->fetch);
 }
 

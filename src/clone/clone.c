@@ -86,6 +86,9 @@ static void close_clone(void *work)
 
 static void end(struct clone *clone, json_t *result)
 {
+    json_t *damage = json_object_get(node_task_state(clone->task), "damage");
+    if (damage != NULL)
+        (void)json_object_set(result, "damage", damage);
     node_task_end(clone->task, clone->failure.code != PPN_OK ? &clone->failure : NULL, result);
 }
 
@@ -310,11 +313,22 @@ static void receive(void *work)
         fail(clone, &no_memory);
 }
 
+static void fetched_with_gaps(void *context, json_t *damage)
+{
+    struct clone *clone = context;
+    json_t *state = node_clone_order_json(&clone->order);
+
+    clone->fetch = NULL;
+    (void)json_object_set(state, "damage", damage);
+    node_task_step(clone->task, &(struct node_task_step){.row = TAKE, .state = state});
+}
+
 static void fetch(void *work)
 {
     struct clone *clone = work;
     const struct node_clone_fetcher *fetcher = &clone->clones->fetcher;
-    struct node_clone_fetch request = {&clone->order, clone->folder, clone, on_progress, step_done};
+    struct node_clone_fetch request = {
+        &clone->order, clone->folder, clone, on_progress, step_done, clone->task, fetched_with_gaps};
     struct ppn_failure failure = no_memory;
     if (!need_folder(clone))
         return;

@@ -44,6 +44,9 @@ struct node_clone_fetch {
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
     void (*done)(void *context, const struct ppn_failure *failure);
+    struct node_task *task;
+    /* Called instead of `done` if the disk has gaps. The task's result gets `damage`. */
+    void (*done_with_gaps)(void *context, json_t *damage);
 };
 struct node_clone_fetcher {
     void *context;

@@ -21,3 +21,5 @@ void node_problems_find_in_log(const struct node_pool *pool, const struct proble
 void node_problems_find_here(const struct node_flows *flows, bool whole, struct problem_list *list);
 void node_problems_find_in_members(const struct node_flows *flows, bool whole,
                                    struct problem_pool *pool, struct problem_list *list);
+void node_problems_find_in_destinations(const struct node_flows *flows,
+                                        const struct problem_pool *pool, struct problem_list *list);

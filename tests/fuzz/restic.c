@@ -60,6 +60,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     PPN_ASSERT(!restic_piece_parse(text, &number, &sum) || number < RESTIC_PIECES_END);
     if (size >= RESTIC_TAR_BLOCK && restic_tar_parse(data, path, &file_bytes))
         PPN_ASSERT(file_bytes <= RESTIC_PIECE_BYTES && strlen(path) < sizeof(path));
+    if (restic_piece_mentioned(text, path) != NULL)
+        PPN_ASSERT(strstr(text, path) != NULL);
     read_json(text);
     explain(text);
     free(text);

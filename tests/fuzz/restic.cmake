@@ -1,1 +1,2 @@
 ppn_fuzz(restic SOURCES restic.c LINK ppn_restic_job)
+ppn_fuzz(restic_format SOURCES restic_format.c LINK ppn_restic_job)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: ISC
-"""As much of S3 as restic uses: s3_server.py HOST PORT FOLDER SECRET [CERTIFICATE KEY].
+"""As much of S3 as restic and rclone use: s3_server.py HOST PORT FOLDER SECRET [CERTIFICATE KEY].
 
 The key id is "anna". While FOLDER/fault has a line "PATTERN STATUS CODE MESSAGE", each request whose
 "METHOD:PATH" matches the pattern gets that error.
@@ -12,7 +12,7 @@ import ssl
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, unquote, urlsplit
 
 host, port, folder, secret, *certificate = sys.argv[1:]
 root = Path(folder)
@@ -71,8 +71,9 @@ class Handler(BaseHTTPRequestHandler):
     def serve_object(self, file, body):
         if self.command == "PUT":
             file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_bytes(body)
-            return self.reply(200)
+            source = unquote(self.headers.get("X-Amz-Copy-Source", "")).lstrip("/")
+            file.write_bytes((root / source).read_bytes() if source else body)
+            return self.reply(200, b"<CopyObjectResult/>" if source else b"")
         if self.command == "DELETE":
             file.unlink(missing_ok=True)
             return self.reply(204)

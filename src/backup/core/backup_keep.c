@@ -267,7 +267,7 @@ static void keep_recent(struct backup_item *items, size_t count)
     }
 }
 
-size_t backup_retain(const struct backup_retention *retention, struct backup_item *items,
+static size_t retain(const struct backup_retention *retention, struct backup_item *items,
                      size_t count)
 {
     if (count == 0)
@@ -301,4 +301,25 @@ size_t backup_retain(const struct backup_retention *retention, struct backup_ite
     for (size_t i = 0; i < count; i++)
         forgotten += items[i].forget;
     return forgotten;
+}
+
+size_t backup_retain(const struct backup_retention *retention, struct backup_item *items,
+                     size_t count)
+{
+    size_t intact = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct backup_item item = items[i];
+        if (!item.damaged) {
+            items[i] = items[intact];
+            items[intact++] = item;
+        }
+    }
+
+    if (intact < count) {
+        (void)retain(retention, items, intact);
+        for (size_t i = 0; i < intact; i++)
+            items[i].pinned = !items[i].forget;
+    }
+    return retain(retention, items, count);
 }

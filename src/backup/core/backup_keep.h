@@ -87,11 +87,12 @@ struct backup_retention {
 struct backup_item {
     uint64_t sequence; /* rises with each backup of the VM */
     int64_t unix_ms;
-    bool pinned;
+    bool pinned;    /* also out: see `damaged` */
     uint32_t index; /* the caller's own index, which survives the sort */
     bool doubted;   /* out: its date may be wrong */
     bool recent;    /* out: it is kept only because it is recent */
     bool forget;    /* out */
+    bool damaged;   /* it displaces no intact backup: all that would be kept without it are pinned */
 };
 
 /* Sorts the items, oldest first, and sets `forget`. Returns how many have it. */

@@ -85,6 +85,7 @@ static const struct {
              {"sums", restic_job_checksums, true},
              {"store", restic_job_store, true},
              {"fetch", restic_job_fetch, true},
+             {"verify", restic_job_verify, true},
              {"dump", restic_job_dump, true},
              {"serve", restic_job_serve, false},
              {"forward", restic_job_forward, false},

@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "backup/restic/restic_pieces.h"
 #include "base/disk.h"
 #include "base/step.h"
 #include "input/text.h"
@@ -23,11 +24,12 @@ enum {
     EXIT_UNREAD = 3,
     OUTPUT_MAX = 512 * 1024 * 1024, /* the names of all pieces of the largest disk */
     OPTIONS_MAX = 8,
-    VARIABLES_MAX = 24,
+    VARIABLES_MAX = 32,
     VARIABLE_MAX = 1024,
     SSH_LOG_PATH = 32,
     SSH_LOG_MAX = 8192,
     LOGIN_S = 30,
+    SUSPECTS_MAX = 64,
     UNLOCK_S = 10 /* for restic to remove its lock when it is interrupted */
 };
 
@@ -177,6 +179,21 @@ static bool is_final(void *context, struct ppn_slice errors)
     return watch->interrupted;
 }
 
+/* Names the pieces that restic failed on, so that a verification need not read everything. */
+static void add_suspects(const struct restic_job *job, const char *errors)
+{
+    json_t *suspects = json_object();
+    char path[RESTIC_PIECE_PATH];
+
+    while (json_object_size(suspects) < SUSPECTS_MAX &&
+           (errors = restic_piece_mentioned(errors, path)) != NULL)
+        (void)json_object_set_new(suspects, strrchr(path, '/') + 1, json_true());
+
+    if (json_object_size(suspects) > 0)
+        (void)json_object_set(job->answer, "suspects", suspects);
+    json_decref(suspects);
+}
+
 static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
                               const struct watch *watch, struct restic_output *said)
 {
@@ -194,6 +211,8 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     said->errors = errors;
     enum ppn_error error = restic_error_explain(said, job->words, failure);
+    if (error == PPN_ERROR_CORRUPT)
+        add_suspects(job, errors);
     free(errors);
     if (result->error == PPN_ERROR_TIMEOUT)
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time: %s",
@@ -284,6 +303,105 @@ enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call
     else
         os_child_result_free(&own);
     return PPN_OK;
+}
+
+/* The region is part of most providers' host names, as in s3.REGION.amazonaws.com. */
+static void describe_bucket(const struct restic_repository *repo, struct environment *environment)
+{
+    const char *url = repo->location.text + strlen("s3:"), *host = strstr(url, "://");
+    char text[VARIABLE_MAX / 2], region[PPN_NAME_MAX + 1] = "", more;
+
+    host = host != NULL ? host + strlen("://") : url;
+    (void)snprintf(text, sizeof(text), "%.*s", (int)(strchrnul(host, '/') - url), url);
+    if (sscanf(repo->location.host, "s3%*[.-]%31[^.].%*[^.].%c", region, &more) != 2)
+        region[0] = '\0';
+
+    set(environment, "RCLONE_S3_ENDPOINT", text);
+    set(environment, "RCLONE_S3_REGION", repo->s3_region[0] != '\0' ? repo->s3_region : region);
+    set(environment, "RCLONE_S3_PROVIDER", "Other");
+    set(environment, "RCLONE_S3_ACCESS_KEY_ID", repo->s3_key_id);
+    set(environment, "RCLONE_S3_SECRET_ACCESS_KEY", repo->s3_secret);
+    set(environment, "RCLONE_S3_NO_CHECK_BUCKET", "true");
+    set(environment, "AWS_EC2_METADATA_DISABLED", "true");
+    set(environment, "RCLONE_CONFIG", "/dev/null");
+    set(environment, "RCLONE_LOW_LEVEL_RETRIES", "3");
+}
+
+/* Returns the commands, after one that enters the repository. NULL: out of memory. */
+static char *sftp_script(const char *path, const char *commands)
+{
+    char escaped[2 * RESTIC_LOCATION_MAX + 1], *end = escaped, *script;
+    const char *start = path[0] == '/' ? "" : "./";
+
+    for (; *path != '\0'; path++) {
+        if (strchr(" \"'\\#*?[", *path) != NULL)
+            *end++ = '\\';
+        *end++ = *path;
+    }
+    *end = '\0';
+
+    return asprintf(&script, "@cd %s%s\n%s", start, escaped, commands) >= 0 ? script : NULL;
+}
+
+static void quote_transfer(struct restic_job *job, const struct os_child_result *result)
+{
+    struct ppn_slice last = input_string(result->text);
+    char line[VARIABLE_MAX], log[SSH_LOG_PATH], ssh[SSH_LOG_MAX];
+    struct ppn_failure ignored;
+
+    for (struct ppn_slice rest = input_trim(result->err); rest.size > 0;)
+        last = input_line(&rest);
+    (void)input_copy(line, sizeof(line), last);
+
+    ssh_log_path("", log);
+    if (os_file_read_text(log, ssh, sizeof(ssh)) != PPN_OK)
+        ssh[0] = '\0';
+    (void)unlink(log);
+    (void)restic_error_explain(&(struct restic_output){&job->repo, job->node, line, ssh, ""},
+                               job->words, &ignored);
+}
+
+/* The transfers of a job share one SSH login, because servers limit the rate of logins. */
+enum ppn_error restic_child_transfer(struct restic_job *job, const struct restic_transfer *transfer,
+                                     struct os_child_result *result)
+{
+    struct environment environment = {0};
+    char option[VARIABLE_MAX], ssh[2 * VARIABLE_MAX];
+    const char *const sftp[] = {"sftp", "-b", "-", "-D", ssh, NULL};
+    const char *rclone[2 * OPTIONS_MAX] = {"rclone", "--quiet", "--retries=1", "--log-format=",
+                                           "--use-server-modtime"};
+    bool is_sftp = job->repo.location.kind == RESTIC_SFTP;
+    char *script = sftp_script(job->repo.location.path, transfer->sftp);
+    if (script == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+
+    size_t used = 0;
+    while (rclone[used] != NULL)
+        used++;
+    for (size_t i = 0; i < OPTIONS_MAX && transfer->rclone[i] != NULL; i++)
+        rclone[used++] = transfer->rclone[i];
+    ssh_command(&job->repo.location, "", option);
+    (void)snprintf(ssh, sizeof(ssh),
+                   "ssh -oControlMaster=auto -oControlPersist=10 -oControlPath=tmp/login.%d%s",
+                   (int)getpid(), option + strlen(SSH_OPTION "ssh"));
+    fill_environment(&job->repo, &environment);
+    if (job->repo.location.kind == RESTIC_S3)
+        describe_bucket(&job->repo, &environment);
+
+    struct os_child_config child = {.argv = is_sftp ? sftp : rclone,
+                                    .environment = environment.list,
+                                    .directory = ".",
+                                    .input = input_string(is_sftp ? script : ""),
+                                    .output_max = OUTPUT_MAX,
+                                    .fds = {{job->work, FD_WORK}, {transfer->output, STDOUT_FILENO}},
+                                    .fd_count = is_sftp ? 0 : transfer->output > 0 ? 2 : 1,
+                                    .ends_with_us = true,
+                                    .timeout = ppn_seconds(LONG_S)};
+    enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
+    free(script);
+    if (error == PPN_OK)
+        quote_transfer(job, result);
+    return error;
 }
 
 static int by_time(const void *one, const void *other)

@@ -24,6 +24,18 @@ struct restic_call {
 enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call *call,
                                 struct os_child_result *result) PPN_CHECK;
 
+/* One operation on a server's files, in the words of both programs that can do it. */
+struct restic_transfer {
+    const char *sftp;          /* commands, with paths relative to the repository */
+    const char *const *rclone; /* arguments, for S3 and SMB; ended by NULL */
+    int output;                /* as above */
+};
+
+/* Returns OK if the program has run, with any exit code. The caller then frees `result`, and finds
+ * the program's error message in job->words. */
+enum ppn_error restic_child_transfer(struct restic_job *job, const struct restic_transfer *transfer,
+                                     struct os_child_result *result) PPN_CHECK;
+
 /* Call it once before restic runs for a share: rclone takes a password only in its own encoding. */
 enum ppn_error restic_child_obscure(struct restic_job *job) PPN_CHECK;
 

@@ -75,7 +75,8 @@ static const struct meaning {
     [NO_REPOSITORY] = {PPN_ERROR_NOT_FOUND, true, "has no repository", ""},
     [AWAY] = {PPN_ERROR_UNREACHABLE, false, "cannot be reached from ", ""},
     [CLOSED] = {PPN_ERROR_UNREACHABLE, false, "cannot be opened", ""},
-    [DAMAGED] = {PPN_ERROR_CORRUPT, true, "is damaged", ""},
+    [DAMAGED] = {PPN_ERROR_CORRUPT, true, "is damaged", "Repair it with ",
+                 PPN_ACTION_VERIFY_BACKUPS},
     [UNKNOWN] = {PPN_ERROR_IO, false, "makes restic fail", ""}};
 
 /* The first pattern that any line matches decides. Damage comes late, because a failed transfer also
@@ -131,6 +132,7 @@ static const struct pattern {
     PATTERN(DAMAGED, "no such file", .also = "Load(<data/"),
     PATTERN(DAMAGED, "too short", .also = "(<data/"),
     PATTERN(DAMAGED, "EOF", .also = "(<data/", .only_folder = true),
+    PATTERN(DAMAGED, "input/output error", .also = "Load(<", .only_folder = true),
     PATTERN(UNKNOWN, ") failed: "),
     PATTERN(DAMAGED, "not found in "),
     PATTERN(DAMAGED, "is damaged"),

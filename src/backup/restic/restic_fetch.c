@@ -18,6 +18,7 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
+#include "backup/restic/restic_salvage.h"
 #include "base/step.h"
 #include "os/os_file.h"
 #include "vm/stream/vm_stream_file.h"
@@ -33,12 +34,25 @@ struct fetch {
     struct vm_stream_file disk;
     uint8_t bytes[RESTIC_PIECE_BYTES + 1];
     struct restic_pieces pieces;
+    struct restic_gaps gaps;
 };
+
+static bool accepts_damage(const struct restic_job *job)
+{
+    return json_is_true(json_object_get(job->order, "accept_damage"));
+}
 
 static enum ppn_error damaged(struct restic_job *job, const char *why)
 {
-    return ppn_fail_with(&job->failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
-                         "the backup %.8s in %s is damaged: %s. Try another one; see {next}",
+    struct ppn_advice advice = PPN_NEXT(VERIFY_BACKUPS);
+    bool has_rest = !accepts_damage(job) && json_object_get(job->answer, "manifest") != NULL;
+    if (has_rest)
+        advice.other = PPN_NEXT(RESTORE_READABLE).next;
+    return ppn_fail_with(&job->failure, PPN_ERROR_CORRUPT, advice,
+                         has_rest ? "the backup %.8s in %.60s is damaged: %.60s. Find an intact one "
+                                    "with {next}, or use {other}"
+                                  : "the backup %.8s in %.60s is damaged: %.90s. Find an intact one "
+                                    "with {next}",
                          restic_job_text(job, "snapshot"), job->repo.location.text, why);
 }
 
@@ -145,8 +159,11 @@ static enum ppn_error finish_disk(struct fetch *fetch)
     struct ppn_hash digest = restic_pieces_digest(&fetch->pieces, NULL);
     char checksums[PPN_HEX_MAX];
     ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
-    if (expected == NULL || strcmp(checksums, expected) != 0)
+    if (!fetch->gaps.unnamed && (expected == NULL || strcmp(checksums, expected) != 0))
         return damaged(job, "pieces are missing");
+    if (fetch->gaps.any && json_object_set_new(job->answer, "damage",
+                                               restic_gaps_json(&fetch->gaps, fetch->disk_bytes)))
+        return local_result(job, ENOMEM);
     return local_result(job, vm_stream_file_finish(&fetch->disk));
 }
 
@@ -223,12 +240,15 @@ static enum ppn_error read_archive(struct fetch *fetch, int fd)
             return damaged(fetch->job, "it has a file that is no piece");
         if (!os_read_all(fd, fetch->bytes, size + -size % RESTIC_TAR_BLOCK))
             break;
+        bool is_gap = size == 0 && accepts_damage(fetch->job);
+        if (is_gap)
+            restic_gaps_add(&fetch->gaps, path);
         if (!restic_piece_parse(path, &number, &sum))
             continue;
         if (!vm_checksum_is_zero(&fetch->pieces.checksums[number]))
             return damaged(fetch->job, "it has a piece twice");
         restic_pieces_set(&fetch->pieces, number, &sum);
-        if (take_piece(fetch, number, size) != PPN_OK)
+        if (!is_gap && take_piece(fetch, number, size) != PPN_OK)
             return fetch->job->failure.code;
     }
     return cut_off(fetch->job);
@@ -240,7 +260,9 @@ static enum ppn_error write_archive(struct restic_job *job, int fd)
     const char *const arguments[] = {"dump", "--no-lock", restic_job_text(job, "snapshot"), "/",
                                      NULL};
     enum ppn_error error =
-        restic_child_run(job, &(struct restic_call){arguments, RESTIC_LONG, false, fd}, NULL);
+        accepts_damage(job)
+            ? restic_salvage_write(job, fd)
+            : restic_child_run(job, &(struct restic_call){arguments, RESTIC_LONG, false, fd}, NULL);
     if (error != PPN_OK && poll(&(struct pollfd){fd, POLLRDHUP, 0}, 1, 0) > 0)
         return cut_off(job);
     return error == PPN_ERROR_CORRUPT ? damaged(job, job->words) : error;
@@ -269,6 +291,8 @@ static enum ppn_error fill_from_folder(struct fetch *fetch)
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return restic_local_failure(job, RESTORE);
     struct dumping dumping = {*job, pair[1]};
+    json_auto_t *answer = json_copy(job->answer); /* the threads must not share it */
+    dumping.job.answer = answer;
     errno = pthread_create(&thread, NULL, dump_and_shut, &dumping);
     bool runs = errno == 0;
     enum ppn_error error = runs ? read_archive(fetch, pair[0]) : restic_local_failure(job, RESTORE);
@@ -285,7 +309,8 @@ enum ppn_error restic_job_fetch(struct restic_job *job)
 {
     if (restic_job_describe(job) != PPN_OK)
         return job->failure.code;
-    enum ppn_error error = make_disk(job, job->folder >= 0 ? fill_from_folder : fill_from_server);
+    bool as_archive = job->folder >= 0 || accepts_damage(job);
+    enum ppn_error error = make_disk(job, as_archive ? fill_from_folder : fill_from_server);
     restic_job_tidy(job);
     return error;
 }

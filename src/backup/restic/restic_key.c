@@ -4,48 +4,19 @@
 
 #include "backup/restic/restic_key.h"
 
-#include <openssl/evp.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "backup/restic/restic_child.h"
+#include "backup/restic/restic_format.h"
 #include "input/secret.h"
 #include "os/os_file.h"
 
 _Static_assert(INPUT_PASSWORD_LETTERS * 5 >= 128, "a drawn password needs no stretching");
 
 enum { SCRYPT_N = 2, SALT = 64, BLOCK = 16, MASTER_MAX = 512, BASE64_MAX = 2 * MASTER_MAX };
-
-/* What scrypt derives: the key for AES-256, and the two halves of that for Poly1305-AES. */
-struct user_key {
-    uint8_t cipher[32], k[BLOCK], r[BLOCK];
-};
-
-static bool aes_ctr(const EVP_CIPHER *cipher, const uint8_t *key, const uint8_t *nonce,
-                    struct ppn_slice plain, uint8_t *out)
-{
-    EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-    int size;
-    bool done = context != NULL && EVP_EncryptInit_ex(context, cipher, NULL, key, nonce) == 1 &&
-                EVP_EncryptUpdate(context, out, &size, plain.data, (int)plain.size) == 1;
-    EVP_CIPHER_CTX_free(context);
-    return done;
-}
-
-/* Writes a nonce, the ciphertext and its tag. Poly1305-AES needs the encrypted nonce, which is the
- * first block of the key stream. */
-static bool seal(const struct user_key *key, struct ppn_slice plain, uint8_t *sealed)
-{
-    uint8_t once[2 * BLOCK] = {0}, *text = sealed + BLOCK;
-    randombytes_buf(sealed, BLOCK);
-    memcpy(once, key->r, BLOCK);
-    return aes_ctr(EVP_aes_256_ctr(), key->cipher, sealed, plain, text) &&
-           aes_ctr(EVP_aes_128_ctr(), key->k, sealed, ppn_slice(once + BLOCK, BLOCK),
-                   once + BLOCK) &&
-           crypto_onetimeauth_poly1305(text + plain.size, text, plain.size, once) == 0;
-}
 
 static json_t *base64(const uint8_t *bytes, size_t size)
 {
@@ -58,14 +29,15 @@ static json_t *base64(const uint8_t *bytes, size_t size)
 static char *key_file(const char *old_path, const char *password, struct ppn_slice master)
 {
     uint8_t salt[SALT], sealed[BLOCK + MASTER_MAX + BLOCK];
-    struct user_key key;
+    struct restic_secret key;
     randombytes_buf(salt, sizeof(salt));
     if (master.size > MASTER_MAX ||
         crypto_pwhash_scryptsalsa208sha256_ll((const uint8_t *)password, strlen(password), salt,
                                               sizeof(salt), SCRYPT_N, 1, 1, (uint8_t *)&key,
-                                              sizeof(key)) != 0 ||
-        !seal(&key, master, sealed))
+                                              sizeof(key)) != 0)
         return NULL;
+    randombytes_buf(sealed, RESTIC_NONCE_BYTES);
+    restic_seal(&key, master, sealed);
     json_auto_t *file = json_load_file(old_path, 0, NULL);
     json_auto_t *changes = json_pack("{s:s, s:i, s:i, s:i, s:o, s:o}", "kdf", "scrypt", "N",
                                      SCRYPT_N, "r", 1, "p", 1, "salt", base64(salt, sizeof(salt)),

@@ -28,6 +28,10 @@
  *   forward    it joins a stream of `serve` to the reader    CLOSED, when either ends
  *   unpack     as fetch, but from a stream that `dump`       as fetch
  *              writes; it does not open the repository
+ *   verify     see restic_verify.c
+ *
+ * With "accept_damage", fetch, dump and unpack skip what is lost, and the answer describes it in
+ * "damage" (restic_salvage.h).
  *
  * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use. CLOSED:
  * the stream broke.
@@ -79,6 +83,7 @@ enum ppn_error restic_job_checksums(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_fetch(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_verify(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_dump(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_serve(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_forward(struct restic_job *job) PPN_CHECK;

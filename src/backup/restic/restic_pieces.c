@@ -14,7 +14,7 @@
 #include "image/image_format.h"
 #include "os/os_file.h"
 
-enum { FOLDER_PIECES = 1024, PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
+enum { PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
 _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_MAX, "all fit");
 
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_checksum *sum)
@@ -77,8 +77,8 @@ void restic_piece_path(uint32_t number, const struct vm_checksum *sum,
     if (number >= RESTIC_FIRMWARE_PIECE)
         (void)snprintf(path, RESTIC_PIECE_PATH, "%s.%s", kind_of(number)->piece, hex);
     else
-        (void)snprintf(path, RESTIC_PIECE_PATH, "disk/%u/%u.%s", number / FOLDER_PIECES, number,
-                       hex);
+        (void)snprintf(path, RESTIC_PIECE_PATH, "disk/%u/%u.%s", number / RESTIC_FOLDER_PIECES,
+                       number, hex);
 }
 
 static uint32_t firmware_number(const char *path)
@@ -101,6 +101,21 @@ bool restic_piece_parse(const char *path, uint32_t *number, struct vm_checksum *
     *number = (uint32_t)found;
     restic_piece_path(*number, sum, again);
     return strcmp(path, again) == 0;
+}
+
+const char *restic_piece_mentioned(const char *text, char path[static RESTIC_PIECE_PATH])
+{
+    struct vm_checksum sum;
+    uint32_t number;
+
+    while ((text = strstr(text, "disk/")) != NULL) {
+        size_t length = strcspn(text, ": \n\"");
+        (void)snprintf(path, RESTIC_PIECE_PATH, "%.*s", (int)(length % RESTIC_PIECE_PATH), text);
+        text += length;
+        if (restic_piece_parse(path, &number, &sum))
+            return text;
+    }
+    return NULL;
 }
 
 bool restic_tar_parse(const uint8_t header[static RESTIC_TAR_BLOCK],

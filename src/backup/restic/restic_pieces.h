@@ -25,6 +25,7 @@ enum {
     RESTIC_PIECES_MAX = 4 * 1024 * 1024,       /* the largest disk */
     RESTIC_FIRMWARE_PIECE = RESTIC_PIECES_MAX, /* the first firmware state file */
     RESTIC_PIECES_END = RESTIC_FIRMWARE_PIECE + VM_FIRMWARE_STATES,
+    RESTIC_FOLDER_PIECES = 1024,
     RESTIC_PIECE_PATH = 64,
     RESTIC_TAR_BLOCK = 512
 };
@@ -53,6 +54,8 @@ void restic_piece_path(uint32_t number, const struct vm_checksum *sum,
                        char path[static RESTIC_PIECE_PATH]);
 /* Accepts only a path that restic_piece_path would write. */
 bool restic_piece_parse(const char *path, uint32_t *number, struct vm_checksum *sum);
+/* Finds the next piece that a message of restic names, and returns the rest of the text, or NULL. */
+const char *restic_piece_mentioned(const char *text, char path[static RESTIC_PIECE_PATH]);
 /* Reads a header of the tar archive that `restic dump` writes. A path that is too long for a piece
  * becomes "". False: this is no header, or its file is larger than a piece. */
 bool restic_tar_parse(const uint8_t header[static RESTIC_TAR_BLOCK],

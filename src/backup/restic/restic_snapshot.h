@@ -9,6 +9,7 @@ enum {
     RESTIC_FORMAT_PLAIN = 1,
     RESTIC_FORMAT_ENCRYPTED = 2,
     RESTIC_FORMAT = RESTIC_FORMAT_ENCRYPTED, /* the newest that this release reads */
+    RESTIC_SHORT_ID = 16,                    /* the digits of an id that reports keep */
     RESTIC_SNAPSHOTS_MAX = 32768
 };
 

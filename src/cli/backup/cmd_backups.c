@@ -5,6 +5,7 @@
 
 #include "cli/backup/cli_repository.h"
 #include "cli/backup/cli_schedule.h"
+#include "cli/backup/cli_verify.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
@@ -77,7 +78,12 @@ static void print_backups(const struct cli *cli, const json_t *all)
         cli_cell(&table, CLI_PLAIN, "%s", age);
         cli_cell(&table, CLI_PLAIN, "%s", size);
         cli_cell(&table, CLI_DIM, "%.8s", cli_text(backup, "id"));
-        cli_cell(&table, CLI_PLAIN, "%s%s%s", cli_text(backup, "place"),
+        char damage[2 * CLI_TEXT_MAX] = "";
+        cli_size_text((uint64_t)cli_number(backup, "lost_bytes", 0), size);
+        if (cli_flag(backup, "damaged"))
+            (void)snprintf(damage, sizeof(damage), " (damaged: up to %s lost)", size);
+        cli_cell(&table, damage[0] != '\0' ? CLI_RED : CLI_PLAIN, "%s%s%s%s",
+                 cli_text(backup, "place"), damage,
                  cli_flag(backup, "encrypted") ? " (encrypted VM)" : "",
                  cli_flag(backup, "this_pool") ? "" : " (of another pool)");
     }
@@ -111,6 +117,8 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
         (void)fputs("There is no backup yet. Make one: ppn backup VM --to PLACE\n", stderr);
     if (!pages && !cli->json && json_array_size(repos) > 0)
         cli_schedule_print(cli, vm);
+    if (!pages && !cli->json)
+        cli_verify_print(cli, repos, only);
     json_decref(rotation.repos);
     json_decref(all);
     return code;
@@ -141,12 +149,45 @@ static int forget(struct cli *cli, const char *text, bool yes)
 static struct cli_repository repo;
 static const char *forgotten;
 static bool pages;
+static bool verifies, share, deletes, keeps;
+static const char *limit;
+static struct cli_task task;
+
+static int check_action(struct cli *cli)
+{
+    if (verifies + deletes + keeps + (limit != NULL) + (pages || forgotten != NULL) > 1)
+        return cli_usage(cli, "choose only one of --verify, --verify-limit, --delete, "
+                              "--cancel-delete, --page and --forget");
+    if ((share || task.detach) && !verifies)
+        return cli_usage(cli, "--share and --detach need --verify");
+    if ((verifies || limit != NULL) && cli->args[0] != NULL)
+        return cli_usage(cli, "verification covers a whole destination, so do not name a VM");
+    if ((deletes || keeps) && cli->args[0] == NULL)
+        return cli_usage(cli, "--delete and --cancel-delete need the name or ID of a removed VM");
+    return CLI_OK;
+}
+
+static int act(struct cli *cli, const char *location)
+{
+    if (verifies)
+        return cli_verify_run(cli, &task, location, share);
+    if (limit != NULL)
+        return cli_verify_set_limit(cli, location, limit);
+    if (deletes)
+        return cli_backups_delete(cli, location, cli->args[0], repo.yes);
+    if (keeps)
+        return cli_backups_keep(cli, location, cli->args[0]);
+    return show(cli, location, cli->args[0], pages);
+}
 
 static int run(struct cli *cli)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "";
     if (!cli_arguments(cli, 0, pages || forgotten != NULL ? 0 : 1))
         return cli->exit;
+    int usage = check_action(cli);
+    if (usage != CLI_OK)
+        return usage;
     if (forgotten != NULL && (pages || repo.text != NULL))
         return cli_usage(cli, "--forget goes with neither --page nor --from");
     if (forgotten != NULL)
@@ -154,11 +195,22 @@ static int run(struct cli *cli)
     int code = repo.text != NULL || repo.ca != NULL || repo.phrase
                    ? cli_repository_resolve(cli, &repo, location)
                    : CLI_OK;
-    return code != CLI_OK ? code : show(cli, location, cli->args[0], pages);
+    return code != CLI_OK ? code : act(cli, location);
 }
 
 static const struct cli_option options[] = {
-    {"--from PLACE", "list only the backups at this destination", .text = &repo.text},
+    {"--from PLACE", "use only this destination", .text = &repo.text},
+    {"--verify", "read back all stored data, repair damage, and report the affected backups",
+     .flag = &verifies},
+    {"--share", "with --verify, read only the next weekly share, within the destination's limit",
+     .flag = &share},
+    CLI_DETACH_OPTION(&task),
+    {"--verify-limit SIZE",
+     "how much the weekly verification may read: a size such as 5G, unlimited, off or default",
+     .text = &limit, .complete = "unlimited off default"},
+    {"--delete", "delete all backups of a removed VM, after a waiting period of seven days",
+     .flag = &deletes},
+    {"--cancel-delete", "cancel a pending --delete", .flag = &keeps},
     {"--page",
      "print the recovery sheet, which has the password you need to restore if the whole pool is "
      "lost",
@@ -171,7 +223,7 @@ static const struct cli_option options[] = {
     CLI_YES_OPTION(&repo.yes),
     {0}};
 
-CLI_COMMAND(cli_backups, "backups", "[VM] [--from PLACE] [--page | --forget PLACE]",
+CLI_COMMAND(cli_backups, "backups", "[VM] [--from PLACE] [--verify | --page | OPTION...]",
             "Lists completed backups, their test results and the schedule", .run = run,
             .options = options, .arguments = {0, 1, "/v1/vms"},
-            .examples = "ppn backups web\nppn backups --page\n");
+            .examples = "ppn backups web\nppn backups --verify\nppn backups --page\n");

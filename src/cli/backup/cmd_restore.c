@@ -21,6 +21,7 @@ struct restore {
     struct cli_repository repo;
     char location[RESTIC_LOCATION_MAX + 1];
     bool all, in_place;
+    bool accept_damage;
     const char *id;   /* --at: a prefix of a backup's id, or "" */
     int64_t until_ms; /* --at: a time */
     json_t *body;
@@ -196,7 +197,9 @@ static int restore_in_place(const struct restore *restore, const char *text)
                   when, cli_text(backup, "id"));
     return cli_task_run_on(
         restore->cli, &restore->task, cli_text(vm, "id"), "restore",
-        json_pack("{ss ss}", "place", restore->location, "backup", cli_text(backup, "id")), NULL);
+        json_pack("{ss ss so*}", "place", restore->location, "backup", cli_text(backup, "id"),
+                  "accept_damage", restore->accept_damage ? json_true() : NULL),
+        NULL);
 }
 
 /* Restores each VM that the pool lacks, so the command can be repeated after a failure. */
@@ -270,6 +273,8 @@ static int run(struct cli *cli)
         return cli_usage(cli, "--all goes with neither --name nor the id of one backup");
     if (given.in_place && (given.all || json_object_size(given.body) > 0))
         return cli_usage(cli, "--in-place restores one VM, and changes none of its settings");
+    if (given.accept_damage)
+        (void)json_object_set_new(given.body, "accept_damage", json_true());
     int code = cli_repository_resolve(cli, &given.repo, given.location);
     return cli_finish(code == CLI_OK ? restore_from_repository(&given, cli->args[0]) : code);
 }
@@ -284,6 +289,8 @@ static const struct cli_option options[] = {
      .take = take_at},
     {"--in-place", "restore over the existing VM, after saving its current state as a snapshot",
      .flag = &given.in_place},
+    {"--accept-damage", "if the backup is damaged, restore what is readable and list the gaps",
+     .flag = &given.accept_damage},
     {"--name NAME",
      "name of the new VM (default: the original name, or NAME-restored if that is in use)",
      CLI_FIELD("name")},

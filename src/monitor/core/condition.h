@@ -41,6 +41,7 @@ enum alert_kind {
     ALERT_DIVERGED,
     ALERT_IMAGE, /* about a node, like ALERT_AWAY */
     ALERT_DAMAGE, /* to a VM's disk */
+    ALERT_DESTINATION, /* about the pool: a backup destination is damaged, or cannot be verified */
     ALERT_KINDS
 };
 

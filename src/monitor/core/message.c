@@ -28,6 +28,8 @@ static const struct {
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
     [ALERT_RESTORE_TEST] = {"proof", {"the backup of ", " is not verified", " was not verified"}},
+    [ALERT_DESTINATION] = {"backup-destination",
+                           {"a backup destination of ", " needs attention", " needed attention"}},
     [ALERT_LOCKED] = {"locked", {"", " is waiting for its key", " was waiting for its key"}},
     [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
     [ALERT_RETENTION] = {"retention",

@@ -43,6 +43,12 @@ static const struct {
               {PROBLEM_COPY_DAMAGED, ALERT_REPLICA},
               {PROBLEM_BACKUP_FAILED, ALERT_BACKUP},
               {PROBLEM_BACKUP_FAILED_ADVISED, ALERT_BACKUP},
+              {PROBLEM_BACKUP_UNREPAIRED, ALERT_DESTINATION},
+              {PROBLEM_BACKUP_DAMAGED, ALERT_DESTINATION},
+              {PROBLEM_OLD_BACKUPS_DAMAGED, ALERT_DESTINATION},
+              {PROBLEM_BACKUP_REPAIRED, ALERT_DESTINATION},
+              {PROBLEM_VERIFY_FAILED, ALERT_DESTINATION},
+              {PROBLEM_BACKUP_DELETION, ALERT_RETENTION},
               {PROBLEM_PROOF_FAILED, ALERT_RESTORE_TEST},
               {PROBLEM_PROOF_FAILED_ADVISED, ALERT_RESTORE_TEST},
               {PROBLEM_VM_LOCKED, ALERT_LOCKED},
@@ -127,6 +133,21 @@ static void describe(struct problem problem, enum ppn_reader reader,
                    (int)(ALERT_TEXT_MAX - size - strlen(joint)), fix);
 }
 
+/* All destinations and pending deletions share the pool's alerts, which tell the latest news. */
+static bool is_superseded(const struct problem_list *list, const struct problem *problem,
+                          const struct alert_key *key)
+{
+    struct alert_key other_key;
+    if (key->kind != ALERT_DESTINATION && key->kind != ALERT_RETENTION)
+        return false;
+
+    for (const struct problem *other = list->items; other < list->items + list->count; other++)
+        if ((other->level > problem->level || (other->level == problem->level && other < problem)) &&
+            key_of(other, &other_key) && memcmp(&other_key, key, sizeof(*key)) == 0)
+            return true;
+    return false;
+}
+
 uint32_t problem_conditions(const struct problem_list *list, bool operates, enum ppn_reader reader,
                             struct alert_condition *conditions, uint32_t capacity)
 {
@@ -140,13 +161,16 @@ uint32_t problem_conditions(const struct problem_list *list, bool operates, enum
         bool skip = judged != NULL && is_unknown(judged, &key);
         for (uint32_t k = 0; !skip && key.kind == ALERT_DISK_FAILING && k < count; k++)
             skip = memcmp(&conditions[k].key, &key, sizeof(key)) == 0; /* it has two rows */
-        if (skip)
+        if (skip || is_superseded(list, problem, &key))
             continue;
         struct alert_condition *condition = &conditions[count++];
         *condition = (struct alert_condition){.key = key, .level = problem->level};
         (void)ppn_text_copy(condition->name, sizeof(condition->name),
                             problem->row == PROBLEM_RETENTION_SHORTER ? "all VMs"
                                                                       : problem->subject.name);
+        if (problem->row == PROBLEM_BACKUP_DELETION)
+            (void)ppn_text_copy(condition->name, sizeof(condition->name),
+                                problem_value(problem, "vm"));
         describe(*explanation(list, problem), reader, condition->text);
     }
     return count;

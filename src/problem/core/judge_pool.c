@@ -98,6 +98,7 @@ void problem_judge_pool(struct problem_list *list, const struct problem_pool *po
         (pool->upgrade.unknown ? PROBLEM_UNKNOWN(UPGRADE) : 0) |
             (pool->feed.downloading ? PROBLEM_UNKNOWN(RELEASE) : 0) |
             (pool->feed.downloading && pool->feed.fault == FEED_GOOD ? PROBLEM_UNKNOWN(FEED) : 0) |
+            (pool->trusted ? 0 : PROBLEM_UNKNOWN(DESTINATION)) |
             (pool->operates && pool->trusted ? 0 : PROBLEM_UNKNOWN(RETENTION)));
 }
 

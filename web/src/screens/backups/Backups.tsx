@@ -13,6 +13,7 @@ import { PrintedPage } from "./PrintedPage";
 import { Restore } from "./Restore";
 import { ScheduleCard } from "./ScheduleCard";
 import { type Standing, Standings } from "./Standings";
+import { Upkeep } from "./Upkeep";
 
 export function Backups() {
   const { seen, vms } = usePool();
@@ -66,6 +67,7 @@ export function Backups() {
               <Places places={places} schedule={schedule} onAdd={() => setAdding(true)} onPrint={setPrinting} onChange={reload} />
             </div>
             <Standings standings={planned.data.vms} places={places} schedule={schedule} />
+            <Upkeep places={places} onChange={reload} />
           </>
         )}
       </div>

@@ -1,3 +1,4 @@
+import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
 import { bytes, dateTime } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
@@ -6,15 +7,19 @@ import { useMay } from "../../store/session";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
 import { useForm, useTask } from "../shared/hooks";
 import { checkedName, freeName } from "../shared/names";
+import { Gaps } from "./Gaps";
 import type { Place } from "./plan";
+import type { Damage } from "./verification";
 
-interface Backup {
+export interface Backup {
   id: string;
   vm: string;
   name: string;
   time_unix_ms: number;
   data_bytes: number;
   encrypted?: boolean;
+  damaged?: boolean;
+  lost_bytes?: number;
 }
 
 interface Props {
@@ -64,12 +69,42 @@ const UNENCRYPTED = (
   </Note>
 );
 
+/** Like useTask, for a restore that may skip damaged data. If it leaves gaps, `leadTo` keeps the dialog open to show them. */
+function useRestore() {
+  const { task, run, leadTo } = useTask();
+  const [accepts, setAccepts] = useState(false);
+  const [damage, setDamage] = useState<Damage>();
+  return {
+    task,
+    damage,
+    accepts,
+    setAccepts,
+    run: (url: string, body: object) => run(url, accepts ? { ...body, accept_damage: true } : body),
+    leadTo: (name: string, found: unknown) => {
+      setDamage(found as Damage | undefined);
+      if (found === undefined) leadTo("vms", name);
+      return found === undefined ? undefined : "stay";
+    },
+  };
+}
+
+function AcceptDamage({ backup, ...box }: { backup: Backup; checked: boolean; onChange: (checked: boolean) => void }) {
+  return (
+    <>
+      {backup.damaged && <Note tone="warn">This backup is damaged, and has lost up to {bytes(backup.lost_bytes ?? 0)}.</Note>}
+      <Checkbox label="Restore what is readable" hint="If the backup is damaged, skip the lost parts and list them." {...box} />
+    </>
+  );
+}
+
+const backupTitle = (one: Backup) => `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}${one.damaged ? " (damaged)" : ""}`;
+
 export function Restore({ places, first, vm, onClose }: Props) {
   const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
   const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, sameMac: true, inPlace: false });
   const may = useMay();
   const { vms } = usePool();
-  const { task, run, leadTo } = useTask();
+  const { task, run, leadTo, damage, accepts, setAccepts } = useRestore();
   const { data, error, newest, whose, choices, backup } = useBackups(form, vm);
   const laterEncrypted = [...choices, ...vms.filter(({ id }) => id === whose)].some(({ encrypted }) => encrypted);
   const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
@@ -79,7 +114,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const replace = async () => {
     const { result } = await run(path`/v1/vms/${whose}/restore`, { backup: backup?.id, place: form.key });
     if (typeof result?.message === "string") toast(result.message);
-    leadTo("vms", present?.name ?? "");
+    return leadTo(present?.name ?? "", result?.damage);
   };
   const restore = async () => {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
@@ -93,10 +128,11 @@ export function Restore({ places, first, vm, onClose }: Props) {
     });
     if (typeof result?.old_ports === "string")
       toast(`The original VM published ${result.old_ports}. Nothing is published for the restored VM.`);
-    leadTo("vms", name);
+    return leadTo(name, result?.damage);
   };
   const title = (one: Backup) =>
     vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (no longer in the pool; last backup ${dateTime(one.time_unix_ms)})`;
+  if (damage) return <Gaps damage={damage} onClose={onClose} />;
   return (
     <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={inPlace ? replace : restore}>
       <Effect replaced={inPlace ? present.name : undefined} />
@@ -112,10 +148,11 @@ export function Restore({ places, first, vm, onClose }: Props) {
           <Select
             label="Backup"
             value={backup.id}
-            options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])}
+            options={choices.map((one) => [one.id, backupTitle(one)])}
             onChange={set("backup")}
           />
           {laterEncrypted && !backup.encrypted && UNENCRYPTED}
+          <AcceptDamage backup={backup} checked={accepts} onChange={setAccepts} />
           {mayReplace && (
             <Checkbox
               label="Restore in place"

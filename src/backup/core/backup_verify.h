@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides when a backup destination is verified, and how much of it is read. Pure. */
+
+#include "backup/core/backup_plan.h"
+
+#define BACKUP_VERIFY_SHARE_MIN    (UINT64_C(1) << 30)
+#define BACKUP_VERIFY_SERVER_LIMIT (UINT64_C(20) << 30) /* five hours at 10 Mbit/s */
+#define BACKUP_VERIFY_NO_LIMIT     (UINT64_C(1) << 52)  /* JavaScript still reads it exactly */
+
+enum {
+    BACKUP_VERIFY_SHARES = 4,           /* one is read each week */
+    BACKUP_SUSPICION_DELAY_S = 10 * 60, /* the owner may be trying other backups */
+    /* For this long, damage is reported, and new backups can make up for lost data. */
+    BACKUP_DAMAGE_S = BACKUP_WEEK_S
+};
+
+uint64_t backup_verify_share(uint64_t total_bytes, uint64_t limit_bytes);
+
+/* Whether `span_s` has passed since `then_ms`. A time that far in the future also counts, so that a
+ * wrong clock cannot postpone anything for years. */
+bool backup_has_passed(int64_t now_ms, int64_t then_ms, int64_t span_s);
+
+/* The numbers are stored in tasks. */
+enum backup_verify_scope {
+    BACKUP_VERIFY_NOTHING,
+    BACKUP_VERIFY_SURVEY, /* only the metadata, to bring the list of damaged backups up to date */
+    BACKUP_VERIFY_SHARE,
+    BACKUP_VERIFY_ALL
+};
+
+/* Times are in ms since 1970, and 0 for never. */
+struct backup_verify_facts {
+    uint64_t limit_bytes; /* per week; 0 turns scheduled reading off */
+    int64_t share_ms;     /* the last share was read, or the destination was first seen */
+    int64_t all_ms;       /* everything was read because of a suspicion */
+    int64_t failed_ms;    /* the last attempt failed, or could not repair; 0 after a success */
+    int64_t suspected_ms; /* a job met unknown damage, since the last verification */
+    int64_t found_ms;     /* the latest damage was found */
+    bool dangling;        /* see restic/restic_survey.h */
+    bool outdated;        /* backups were made or deleted since the damage was surveyed */
+    bool prunes, full;    /* PPN deletes backups there; the last backup found no space */
+};
+
+enum backup_verify_scope backup_verify_due(const struct backup_verify_facts *facts,
+                                           struct backup_clock now);
+/* A suspicion never overrides a limit, and causes at most one full pass a week. */
+bool backup_suspicion_reads_all(const struct backup_verify_facts *facts, int64_t now_ms);
+bool backup_write_off_due(const struct backup_verify_facts *facts, int64_t now_ms);

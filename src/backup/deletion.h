@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Deletes the backups of a removed VM from one destination, SCHEDULE_WAIT_DAYS after the owner asked.
+ * The destination's verifier (verify.h) counts the days and does the work.
+ *
+ *   none    -> waiting   the owner asks; a problem and an alert announce it
+ *   waiting -> none      someone cancels, the VM returns, or it gets a new backup there
+ *   waiting -> deleted   the days have passed: forget the backups, prune, and drop the request
+ *
+ * Invariants:
+ * 1. The count is in a setting of its own, so that it cannot overwrite a cancellation.
+ * 2. One step of the clock counts as a day at most, and a new request inherits no days.
+ * 3. The request stays until the backups are gone, so interrupted work is repeated. */
+
+#include "backup/retention.h"
+#include "node/pool/shared_settings.h"
+
+#define DELETION_PREFIX      "backup-deletion/"      /* then KEY/VM */
+#define DELETION_WAIT_PREFIX "backup-deletion-wait/" /* then KEY */
+
+enum { DELETION_FORGET_MAX = 1024 }; /* in one run of restic */
+
+struct backup_deletion {
+    struct ppn_request_id vm;
+    char name[PPN_NAME_MAX + 1];
+    uint64_t sequence; /* of the VM's latest backup when the owner asked */
+    int64_t asked_ms;
+    int64_t due_ms; /* an estimate; not stored */
+};
+
+/* Iterates over a destination's requests. Start with *cursor = 0; false means the end. */
+bool node_deletion_next(const struct node_backups *backups, const char *key, uint32_t *cursor,
+                        struct backup_deletion *deletion);
+bool node_deletion_find(const struct node_backups *backups, const char *key,
+                        const struct ppn_request_id *vm, struct backup_deletion *deletion);
+/* Stores the request, or removes it if asked_ms is 0. Otherwise like node_shared_set. */
+enum ppn_error node_deletion_store(const struct node_backups *backups, const char *key,
+                                   const struct backup_deletion *deletion,
+                                   node_shared_done_fn *done, void *context,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* The destination's "deletions", as in openapi.yaml. */
+json_t *node_deletions_json(const struct node_backups *backups, const char *key);
+
+/* The verifier embeds this struct, and sets the first two fields. */
+struct node_deleter {
+    struct node_backups *backups;
+    struct retention_history history;
+
+    struct node_restic *job; /* NULL: it is idle */
+    struct restic_repository repo;
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    struct backup_deletion deletion;
+    struct retention_entry entry;
+    bool more; /* the VM has more backups than one run forgets */
+    struct ppn_instant retry_at;
+};
+
+/* Counts the days of the destination's requests. With `may_begin`, it starts one that is due. */
+void node_deleter_work(struct node_deleter *deleter, const struct restic_repository *repo,
+                       bool may_begin);

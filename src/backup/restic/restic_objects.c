@@ -1,0 +1,398 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_objects.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/restic/restic_child.h"
+#include "base/number.h"
+#include "input/text.h"
+#include "os/os_file.h"
+
+#define LOCAL_COPY "scratch/object"
+#define UPLOAD     RESTIC_QUARANTINE "/upload"
+
+enum {
+    PACK_FOLDERS = 256,
+    SECTOR_BYTES = 4096,
+    SERVER_HOLE_BYTES = 64 * 1024, /* skipped after a read error on a server */
+    SFTP_SIZE_WORD = 4,
+    RCLONE_NO_FOLDER = 3, /* an exit code */
+    PATH_TEXT = RESTIC_LOCATION_MAX + 2 * RESTIC_OBJECT_PATH,
+    SCRIPT_TEXT = 8192
+};
+
+static const char *const folders[] = {"snapshots", "index", "data"};
+
+void restic_object_path(const struct restic_object *object, char path[static RESTIC_OBJECT_PATH])
+{
+    char id[RESTIC_ID_TEXT];
+
+    ppn_hex(object->id.bytes, sizeof(object->id.bytes), id);
+    if (object->type == RESTIC_PACK_FILE)
+        (void)snprintf(path, RESTIC_OBJECT_PATH, "data/%.2s/%s", id, id);
+    else
+        (void)snprintf(path, RESTIC_OBJECT_PATH, "%s/%s", folders[object->type], id);
+}
+
+static bool is_sftp(const struct restic_job *job)
+{
+    return job->repo.location.kind == RESTIC_SFTP;
+}
+
+/* The name of `path` for system calls, or for rclone. */
+static char *full_path(const struct restic_job *job, const char *path, char full[static PATH_TEXT])
+{
+    const struct restic_location *location = &job->repo.location;
+
+    if (job->folder >= 0)
+        (void)snprintf(full, PATH_TEXT, "/proc/self/fd/%d/%.95s", job->folder, path);
+    else
+        (void)snprintf(full, PATH_TEXT, ":%s:%s/%.95s", location->kind == RESTIC_S3 ? "s3" : "smb",
+                       location->path + strspn(location->path, "/"), path);
+    return full;
+}
+
+static enum ppn_error cannot(struct restic_job *job, const char *verb, const char *path,
+                             const char *cause)
+{
+    return ppn_fail(&job->failure, PPN_ERROR_IO, "cannot %s %.18s in %.80s: %s", verb, path,
+                    job->repo.location.text, cause);
+}
+
+/* Runs a transfer that changes `path`. */
+static enum ppn_error change(struct restic_job *job, const struct restic_transfer *transfer,
+                             const char *path)
+{
+    struct os_child_result result;
+    if (restic_child_transfer(job, transfer, &result) != PPN_OK)
+        return job->failure.code;
+
+    bool done = os_child_ok(&result);
+    os_child_result_free(&result);
+    return done ? PPN_OK : cannot(job, "write", path, job->words);
+}
+
+/* ---- listing ---- */
+
+struct listing {
+    struct restic_job *job;
+    struct restic_bytes *objects;
+    enum restic_object_type type;
+};
+
+static void add(const struct listing *listing, const struct restic_object *object)
+{
+    if (listing->objects->size / sizeof(*object) < RESTIC_OBJECTS_MAX)
+        memcpy(restic_bytes_grow(listing->objects, sizeof(*object)), object, sizeof(*object));
+    else
+        (void)cannot(listing->job, "list", folders[listing->type], "it has too many files");
+}
+
+bool restic_object_parse(struct ppn_slice line, unsigned size_word, struct restic_object *object)
+{
+    char id[RESTIC_ID_TEXT], size[sizeof("999999999999999")];
+    if (line.size < sizeof(id))
+        return false;
+
+    uint8_t before = line.data[line.size - sizeof(id)];
+    if ((before != '/' && before != ' ') ||
+        !input_copy(id, sizeof(id), input_after(line, line.size - sizeof(id) + 1)))
+        return false;
+
+    struct ppn_slice word = input_word(&line);
+    for (unsigned i = 0; i < size_word; i++)
+        word = input_word(&line);
+    if (word.size == 0 || !input_only(word, INPUT_DIGITS) || !input_copy(size, sizeof(size), word))
+        return false;
+
+    object->size = strtoull(size, NULL, 10);
+    return restic_id_valid(id) && ppn_unhex(id, object->id.bytes, sizeof(object->id)) == PPN_OK;
+}
+
+static bool add_name(void *context, const char *name)
+{
+    const struct listing *listing = context;
+    struct restic_object object = {.type = listing->type};
+    char path[RESTIC_OBJECT_PATH];
+    struct stat about;
+    if (ppn_unhex(name, object.id.bytes, sizeof(object.id)) != PPN_OK)
+        return true;
+
+    restic_object_path(&object, path);
+    if (fstatat(listing->job->folder, path, &about, 0) == 0) {
+        object.size = (uint64_t)about.st_size;
+        add(listing, &object);
+    } else if (errno != ENOENT) {
+        (void)cannot(listing->job, "read", path, strerror(errno));
+    }
+    return listing->job->failure.code == PPN_OK;
+}
+
+static void list_folder(struct listing *listing, const char *folder)
+{
+    char full[PATH_TEXT];
+    enum ppn_error error =
+        os_directory_each(full_path(listing->job, folder, full), add_name, listing, NULL);
+
+    if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+        (void)cannot(listing->job, "list", folder, "the folder is unreadable");
+}
+
+static void list_server(const struct listing *listing, const char *script)
+{
+    struct restic_job *job = listing->job;
+    const char *folder = folders[listing->type];
+    char full[PATH_TEXT];
+    const char *const rclone[] = {"lsf",         "--recursive",   "--files-only",
+                                  "--format=sp", "--separator= ", full_path(job, folder, full),
+                                  NULL};
+    struct os_child_result result;
+    if (restic_child_transfer(job, &(struct restic_transfer){script, rclone, 0}, &result) != PPN_OK)
+        return;
+
+    if (result.truncated || (!os_child_ok(&result) && result.exit_code != RCLONE_NO_FOLDER))
+        (void)cannot(job, "list", folder, job->words);
+
+    for (struct ppn_slice rest = result.out; rest.size > 0;) {
+        struct restic_object object = {.type = listing->type};
+        if (restic_object_parse(input_line(&rest), is_sftp(job) ? SFTP_SIZE_WORD : 0, &object))
+            add(listing, &object);
+    }
+    os_child_result_free(&result);
+}
+
+/* A copied repository may lack its empty folders. The dash makes sftp continue after such a folder. */
+static void list_type(struct listing *listing)
+{
+    bool nested = listing->type == RESTIC_PACK_FILE;
+    char script[SCRIPT_TEXT], folder[sizeof("snapshots/ff")];
+    size_t used = 0;
+
+    for (unsigned i = 0; i < (nested ? PACK_FOLDERS : 1U); i++) {
+        if (nested)
+            (void)snprintf(folder, sizeof(folder), "data/%02x", (uint8_t)i);
+        else
+            (void)ppn_text_copy(folder, sizeof(folder), folders[listing->type]);
+
+        if (listing->job->folder >= 0)
+            list_folder(listing, folder);
+        used += (size_t)snprintf(script + used, sizeof(script) - used, "%sls -lnf %s\n",
+                                 nested ? "-" : "", folder);
+    }
+
+    if (listing->job->folder < 0)
+        list_server(listing, script);
+}
+
+enum ppn_error restic_objects_list(struct restic_job *job, struct restic_bytes *objects)
+{
+    struct listing listing = {job, objects, RESTIC_SNAPSHOT_FILE};
+
+    for (; job->failure.code == PPN_OK && listing.type <= RESTIC_PACK_FILE; listing.type++)
+        list_type(&listing);
+    return job->failure.code;
+}
+
+/* ---- reading ---- */
+
+/* After an error it reads single sectors without readahead, so that a bad one hides no good ones. */
+static int read_around_errors(int fd, uint64_t offset, uint8_t *into, size_t size)
+{
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    if (pread(fd, into, size, (off_t)offset) == (ssize_t)size)
+        return 0;
+
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+    memset(into, 0, size);
+    for (size_t done = 0, part; done < size; done += part) {
+        part = ppn_min(size - done, SECTOR_BYTES - (offset + done) % SECTOR_BYTES);
+        if (pread(fd, into + done, part, (off_t)(offset + done)) < 0 && errno != EIO)
+            return errno;
+    }
+    return 0;
+}
+
+static enum ppn_error read_folder(struct restic_job *job, const char *path, uint64_t offset,
+                                  struct restic_bytes *bytes)
+{
+    int fd = openat(job->folder, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return cannot(job, "read", path, strerror(errno));
+
+    int error = read_around_errors(fd, offset, bytes->data, bytes->size);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    close(fd);
+    return error == 0 ? PPN_OK : cannot(job, "read", path, strerror(error));
+}
+
+/* Only the server's own report of a read error counts. sftp and rclone give it only as text. */
+static bool is_media_error(struct ppn_slice errors)
+{
+    static const char *const signs[] = {"\" : Failure", "reported an I/O error", "{Bad CRC}",
+                                        "{Data Error}"};
+
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+        if (input_find(errors, signs[i]) < errors.size)
+            return true;
+    return false;
+}
+
+/* Appends the rest of the object to the local copy. After a read error it leaves a hole, and resumes. */
+static enum ppn_error download(struct restic_job *job, const char *path, int fd, off_t size)
+{
+    char script[SCRIPT_TEXT], full[PATH_TEXT], offset[48];
+    const char *const rclone[] = {"cat", "--no-traverse", offset, full_path(job, path, full), NULL};
+    struct restic_transfer transfer = {script, rclone, is_sftp(job) ? 0 : fd};
+
+    for (off_t done = 0; done < size;) {
+        struct os_child_result result;
+        (void)snprintf(offset, sizeof(offset), "--offset=%lld", (long long)done);
+        (void)snprintf(script, sizeof(script), "reget %s " LOCAL_COPY "\n", path);
+        if (restic_child_transfer(job, &transfer, &result) != PPN_OK)
+            return job->failure.code;
+
+        bool ended = os_child_ok(&result), hole = is_media_error(result.err);
+        off_t arrived = lseek(fd, 0, SEEK_END);
+        os_child_result_free(&result);
+        if (ended && !hole)
+            return arrived == size ? PPN_OK : cannot(job, "read", path, "its size has changed");
+        if (!hole)
+            return cannot(job, "read", path, job->words);
+
+        done = (arrived > done ? arrived : done) + SERVER_HOLE_BYTES;
+        if (ftruncate(fd, done) != 0)
+            return restic_local_failure(job, "download a file of the backups");
+    }
+    return PPN_OK;
+}
+
+static enum ppn_error read_path(struct restic_job *job, const char *path, uint64_t size,
+                                struct restic_bytes *bytes)
+{
+    bytes->size = 0;
+    if (size > RESTIC_FILE_MAX)
+        return cannot(job, "read", path, "it is too large");
+
+    (void)restic_bytes_grow(bytes, size);
+    if (job->folder >= 0)
+        return read_folder(job, path, 0, bytes);
+
+    int fd = open(LOCAL_COPY, O_RDWR | O_APPEND | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    enum ppn_error error = fd >= 0 ? download(job, path, fd, (off_t)size) : PPN_OK;
+    if (error == PPN_OK && (fd < 0 || pread(fd, bytes->data, size, 0) != (ssize_t)size))
+        error = restic_local_failure(job, "download a file of the backups");
+
+    (void)unlink(LOCAL_COPY);
+    os_close(&fd);
+    return error;
+}
+
+enum ppn_error restic_object_read(struct restic_job *job, const struct restic_object *object,
+                                  struct restic_bytes *bytes)
+{
+    char path[RESTIC_OBJECT_PATH];
+
+    restic_object_path(object, path);
+    return read_path(job, path, object->size, bytes);
+}
+
+enum ppn_error restic_object_read_blob(struct restic_job *job, const struct restic_object *pack,
+                                       const struct restic_blob *blob, struct restic_bytes *bytes)
+{
+    char path[RESTIC_OBJECT_PATH];
+
+    restic_object_path(pack, path);
+    bytes->size = 0;
+    (void)restic_bytes_grow(bytes, blob->size);
+    return read_folder(job, path, blob->offset, bytes);
+}
+
+/* ---- writing ---- */
+
+static enum ppn_error move(struct restic_job *job, const char *from, const char *to)
+{
+    char parent[RESTIC_OBJECT_PATH], script[SCRIPT_TEXT], source[PATH_TEXT], target[PATH_TEXT];
+    const char *const rclone[] = {"moveto", "--no-check-dest", full_path(job, from, source),
+                                  full_path(job, to, target), NULL};
+
+    (void)snprintf(parent, sizeof(parent), "%.*s", (int)(strrchr(to, '/') - to), to);
+    (void)snprintf(script, sizeof(script), "-mkdir %s\nrename %s %s\n", parent, from, to);
+    if (job->folder < 0)
+        return change(job, &(struct restic_transfer){script, rclone, 0}, to);
+
+    (void)mkdirat(job->folder, parent, 0700);
+    if (rename(source, target) != 0)
+        return cannot(job, "write", to, strerror(errno));
+
+    /* Some mounted shares cannot sync a folder. */
+    (void)!os_directory_sync(full_path(job, parent, target), NULL);
+    return PPN_OK;
+}
+
+enum ppn_error restic_object_quarantine(struct restic_job *job, const struct restic_object *object)
+{
+    char from[RESTIC_OBJECT_PATH], to[RESTIC_OBJECT_PATH];
+
+    restic_object_path(object, from);
+    (void)snprintf(to, sizeof(to), RESTIC_QUARANTINE "/%s-%.64s", folders[object->type],
+                   strrchr(from, '/') + 1);
+    return move(job, from, to);
+}
+
+/* Returns 0 or an errno. */
+static int write_file(int folder, const char *path, struct ppn_slice bytes)
+{
+    int fd = openat(folder, path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int error = fd >= 0 && os_write_all(fd, bytes.data, bytes.size) && fsync(fd) == 0 ? 0 : errno;
+
+    os_close(&fd);
+    if (error != 0)
+        (void)unlinkat(folder, path, 0);
+    return error;
+}
+
+static enum ppn_error upload(struct restic_job *job, struct ppn_slice bytes)
+{
+    static const char script[] = "-mkdir " RESTIC_QUARANTINE "\nput -f " LOCAL_COPY " " UPLOAD "\n";
+    static const char local[] = RESTIC_WORK "/" LOCAL_COPY;
+    char full[PATH_TEXT];
+    const char *const rclone[] = {"copyto", "--no-check-dest", local, full_path(job, UPLOAD, full),
+                                  NULL};
+
+    if (job->folder >= 0) {
+        bool has_folder = mkdirat(job->folder, RESTIC_QUARANTINE, 0700) == 0 || errno == EEXIST;
+        int error = has_folder ? write_file(job->folder, UPLOAD, bytes) : errno;
+        return error == 0 ? PPN_OK : cannot(job, "write", "a file", strerror(error));
+    }
+
+    errno = write_file(job->work, LOCAL_COPY, bytes);
+    return errno != 0 ? restic_local_failure(job, "repair the backups")
+                      : change(job, &(struct restic_transfer){script, rclone, 0}, "a file");
+}
+
+enum ppn_error restic_object_write(struct restic_job *job, enum restic_object_type type,
+                                   struct ppn_slice bytes, bool replaces)
+{
+    struct restic_object object = {.id = restic_hash(bytes), .type = type};
+    struct restic_bytes again = {0};
+    char path[RESTIC_OBJECT_PATH];
+
+    enum ppn_error error = upload(job, bytes);
+    if (error == PPN_OK)
+        error = read_path(job, UPLOAD, bytes.size, &again);
+    if (error == PPN_OK && !restic_hash_is(restic_slice(&again), &object.id))
+        error = cannot(job, "write", "a file", "it reads back differently");
+    free(again.data);
+
+    if (error == PPN_OK && replaces)
+        error = restic_object_quarantine(job, &object);
+    restic_object_path(&object, path);
+    return error != PPN_OK ? error : move(job, UPLOAD, path);
+}

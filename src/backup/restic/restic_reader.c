@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_reader.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "backup/restic/restic_child.h"
+#include "base/json.h"
+#include "os/os_file.h"
+
+enum { CACHE_PATH = 192 };
+
+static void refuse_format(const struct restic_reader *reader)
+{
+    (void)ppn_fail(&reader->job->failure, PPN_ERROR_VERSION,
+                   "%s has a format that this version of PPN cannot verify",
+                   reader->job->repo.location.text);
+}
+
+/* Objects and entries both begin with their id. */
+static int by_id(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct ppn_hash));
+}
+
+static void *find(const json_t *id, void *items, size_t count, size_t size)
+{
+    struct ppn_hash hash;
+    return count > 0 && restic_hash_read(id, &hash) ? bsearch(&hash, items, count, size, by_id)
+                                                    : NULL;
+}
+
+struct restic_object *restic_reader_object(const struct restic_reader *reader, const json_t *id)
+{
+    return find(id, reader->objects, reader->object_count, sizeof(*reader->objects));
+}
+
+struct restic_entry *restic_reader_entry(const struct restic_reader *reader, const json_t *id)
+{
+    struct restic_entry *any = find(id, reader->entries, reader->entry_count, sizeof(*any));
+    struct restic_entry *entry = any;
+    if (any == NULL)
+        return NULL;
+
+    while (entry > reader->entries && by_id(entry - 1, any) == 0)
+        entry--;
+    for (; entry < reader->entries + reader->entry_count && by_id(entry, any) == 0; entry++)
+        if (!entry->damaged)
+            return entry;
+    return NULL;
+}
+
+/* ---- restic's cache ---- */
+
+static void cache_path(const struct restic_reader *reader, const struct restic_object *object,
+                       char path[static CACHE_PATH])
+{
+    char name[RESTIC_OBJECT_PATH];
+
+    restic_object_path(object, name);
+    const char *id = strrchr(name, '/') + 1;
+    name[strcspn(name, "/")] = '\0';
+    (void)snprintf(path, CACHE_PATH, "cache/%s/%.9s/%.2s/%.64s", reader->job->repo.repository, name,
+                   id, id);
+}
+
+bool restic_reader_cached(const struct restic_reader *reader, const struct restic_object *object,
+                          struct restic_bytes *bytes)
+{
+    struct restic_bytes copy = {0};
+    char path[CACHE_PATH];
+
+    cache_path(reader, object, path);
+    if (os_file_read(path, RESTIC_FILE_MAX, &copy.data, &copy.size, NULL) != PPN_OK)
+        return false;
+
+    bool intact = restic_hash_is(restic_slice(&copy), &object->id);
+    free(intact ? bytes->data : copy.data);
+    if (intact)
+        *bytes = (struct restic_bytes){copy.data, copy.size, copy.size};
+    return intact;
+}
+
+static void add_to_cache(const struct restic_reader *reader, const struct restic_object *object,
+                         struct ppn_slice bytes)
+{
+    char path[CACHE_PATH], folder[CACHE_PATH];
+    if (reader->job->folder >= 0 || restic_spare_bytes(reader->job->work) < bytes.size)
+        return;
+
+    cache_path(reader, object, path);
+    (void)ppn_text_copy(folder, sizeof(folder), path);
+    *strrchr(folder, '/') = '\0';
+    (void)mkdir(folder, 0700);
+    (void)!os_file_replace(path, bytes, 0600, NULL);
+}
+
+/* Returns whether the object is intact. Metadata is downloaded only once. */
+static bool load_object(struct restic_reader *reader, struct restic_object *object, bool metadata,
+                        struct restic_bytes *bytes)
+{
+    if (metadata && restic_reader_cached(reader, object, bytes))
+        return true;
+    if (restic_object_read(reader->job, object, bytes) != PPN_OK)
+        return false;
+
+    bool intact = restic_hash_is(restic_slice(bytes), &object->id);
+    object->suspect |= !intact;
+    if (intact && metadata)
+        add_to_cache(reader, object, restic_slice(bytes));
+    return intact;
+}
+
+/* ---- blobs ---- */
+
+/* The result is valid until the next call. */
+static struct ppn_slice load_sealed(struct restic_reader *reader, const struct restic_entry *entry)
+{
+    struct restic_object *pack = &reader->objects[entry->pack];
+    struct restic_held_pack *held = reader->held;
+    if (reader->job->folder >= 0)
+        return restic_object_read_blob(reader->job, pack, &entry->blob, &held->bytes) == PPN_OK
+                   ? restic_slice(&held->bytes)
+                   : ppn_slice(NULL, 0);
+
+    size_t at = 0;
+    while (at + 1 < RESTIC_READER_PACKS && !ppn_hash_equal(&held[at].id, &pack->id))
+        at++;
+    struct restic_held_pack chosen = held[at];
+    memmove(held + 1, held, at * sizeof(*held));
+    *held = chosen;
+
+    if (!ppn_hash_equal(&held->id, &pack->id))
+        (void)load_object(reader, pack, entry->blob.tree, &held->bytes);
+    held->id = pack->id;
+    return restic_blob_in(&entry->blob, restic_slice(&held->bytes));
+}
+
+bool restic_reader_blob(struct restic_reader *reader, const json_t *id, struct restic_bytes *plain)
+{
+    struct restic_entry *entry;
+
+    while (restic_reader_ok(reader) && (entry = restic_reader_entry(reader, id)) != NULL) {
+        struct ppn_slice sealed = load_sealed(reader, entry);
+        if (restic_reader_ok(reader) &&
+            restic_blob_open(&reader->secret, &entry->blob, sealed, plain))
+            return true;
+
+        entry->damaged = reader->objects[entry->pack].suspect = true;
+    }
+    return false;
+}
+
+json_t *restic_reader_tree(struct restic_reader *reader, const json_t *id)
+{
+    struct restic_bytes text = {0};
+    json_t *tree = NULL;
+
+    if (restic_reader_blob(reader, id, &text)) {
+        tree = json_loadb((const char *)text.data, text.size, 0, NULL);
+        if (tree == NULL)
+            refuse_format(reader);
+    }
+    free(text.data);
+    return tree;
+}
+
+json_t *restic_reader_document(struct restic_reader *reader, struct restic_object *object)
+{
+    struct restic_bytes file = {0};
+    json_t *document = NULL;
+
+    if (restic_reader_ok(reader) && load_object(reader, object, true, &file)) {
+        document = restic_document_open(&reader->secret, restic_slice(&file));
+        if (document == NULL)
+            refuse_format(reader);
+    }
+    free(file.data);
+    return document;
+}
+
+/* ---- the index ---- */
+
+static void add_pack(struct restic_reader *reader, const json_t *listed,
+                     struct restic_bytes *entries)
+{
+    struct restic_object *pack = restic_reader_object(reader, json_object_get(listed, "id"));
+    const json_t *blobs = json_object_get(listed, "blobs");
+    uint64_t size = RESTIC_PACK_TRAILER_BYTES;
+
+    reader->missing_packs += pack == NULL;
+    if (pack == NULL)
+        return;
+
+    for (size_t i = 0; i < json_array_size(blobs); i++) {
+        struct restic_entry entry = {.pack = (uint32_t)(pack - reader->objects)};
+        if (!restic_blob_read(json_array_get(blobs, i), &entry.blob))
+            refuse_format(reader);
+
+        memcpy(restic_bytes_grow(entries, sizeof(entry)), &entry, sizeof(entry));
+        size += restic_blob_cost(&entry.blob);
+    }
+
+    pack->indexed = true;
+    pack->suspect |= size != pack->size;
+}
+
+static void load_index(struct restic_reader *reader)
+{
+    struct restic_bytes entries = {0};
+
+    for (size_t i = 0; i < reader->object_count; i++) {
+        if (reader->objects[i].type != RESTIC_INDEX_FILE)
+            continue;
+
+        json_auto_t *index = restic_reader_document(reader, &reader->objects[i]);
+        const json_t *packs = json_object_get(index, "packs");
+        for (size_t k = 0; k < json_array_size(packs); k++)
+            add_pack(reader, json_array_get(packs, k), &entries);
+    }
+
+    reader->entries = (void *)entries.data;
+    reader->entry_count = entries.size / sizeof(*reader->entries);
+    if (reader->entry_count > 0)
+        qsort(reader->entries, reader->entry_count, sizeof(*reader->entries), by_id);
+}
+
+static void unload(struct restic_reader *reader)
+{
+    free(reader->objects);
+    free(reader->entries);
+    for (size_t i = 0; i < RESTIC_READER_PACKS; i++)
+        free(reader->held[i].bytes.data);
+
+    *reader = (struct restic_reader){.job = reader->job, .secret = reader->secret};
+}
+
+bool restic_reader_load(struct restic_reader *reader)
+{
+    struct restic_bytes objects = {0};
+
+    unload(reader);
+    enum ppn_error error = restic_objects_list(reader->job, &objects);
+    reader->objects = (void *)objects.data;
+    reader->object_count = objects.size / sizeof(*reader->objects);
+    if (error != PPN_OK || reader->object_count == 0)
+        return error == PPN_OK;
+
+    qsort(reader->objects, reader->object_count, sizeof(*reader->objects), by_id);
+    load_index(reader);
+    for (size_t i = 0; i < reader->object_count; i++)
+        reader->unindexed_packs +=
+            reader->objects[i].type == RESTIC_PACK_FILE && !reader->objects[i].indexed;
+    return restic_reader_ok(reader);
+}
+
+/* Returns what `restic cat` prints, or NULL. */
+static json_t *ask_restic(struct restic_reader *reader, const char *what)
+{
+    const char *const arguments[] = {"cat", "--quiet", "--no-lock", what, NULL};
+    struct os_child_result result;
+    if (!restic_reader_ok(reader) ||
+        restic_child_run(reader->job, &(struct restic_call){.arguments = arguments}, &result))
+        return NULL;
+
+    json_t *answer = json_loadb((const char *)result.out.data, result.out.size, 0, NULL);
+    os_child_result_free(&result);
+    return answer;
+}
+
+bool restic_reader_open(struct restic_reader *reader, struct restic_job *job)
+{
+    *reader = (struct restic_reader){.job = job};
+    if (mkdir("scratch", 0700) != 0 && errno != EEXIST)
+        (void)restic_local_failure(job, "read the backups");
+
+    json_auto_t *config = ask_restic(reader, "config");
+    json_auto_t *key = ask_restic(reader, "masterkey");
+    uint64_t version = ppn_json_count(config, "version");
+    if (restic_reader_ok(reader) && (version == 0 || version > RESTIC_REPOSITORY_VERSION ||
+                                     !restic_secret_read(key, &reader->secret)))
+        refuse_format(reader);
+
+    return restic_reader_ok(reader) && restic_reader_load(reader);
+}
+
+void restic_reader_close(struct restic_reader *reader)
+{
+    unload(reader);
+    sodium_memzero(&reader->secret, sizeof(reader->secret));
+}

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_repair.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/restic/restic_child.h"
+
+/* restic 0.16 renamed this command to `repair index`, and still accepts the old name. */
+enum ppn_error restic_rebuild_index(struct restic_job *job)
+{
+    const char *const arguments[] = {"rebuild-index", "--quiet", NULL};
+    return restic_child_run(
+        job, &(struct restic_call){.arguments = arguments, .patience = RESTIC_LONG}, NULL);
+}
+
+enum ppn_error restic_pack_store(const struct restic_reader *reader, struct restic_pack *pack)
+{
+    enum ppn_error error = reader->job->failure.code;
+    if (pack->file.size == 0)
+        return error;
+
+    restic_pack_finish(pack, &reader->secret);
+    if (error == PPN_OK)
+        error =
+            restic_object_write(reader->job, RESTIC_PACK_FILE, restic_slice(&pack->file), false);
+
+    free(pack->file.data);
+    *pack = (struct restic_pack){0};
+    return error;
+}
+
+static bool may_write(const struct restic_repair *repair)
+{
+    return restic_reader_ok(&repair->reader) && repair->obstacle.code == PPN_OK;
+}
+
+/* Takes the result of a write. A failure ends the repairs, but not the job. */
+static bool wrote(struct restic_repair *repair, enum ppn_error error)
+{
+    if (error == PPN_OK)
+        return true;
+
+    repair->obstacle = repair->reader.job->failure;
+    repair->reader.job->failure = (struct ppn_failure){0};
+    return false;
+}
+
+/* Marks each blob of the object as damaged or intact, and adds the intact ones to `salvaged`, which
+ * may be NULL. Blobs are checked even in a file that matches its name, because bad memory can damage
+ * them before restic names the file. */
+static bool check_blobs(struct restic_reader *reader, const struct restic_object *object,
+                        struct ppn_slice file, struct restic_pack *salvaged)
+{
+    uint32_t pack = (uint32_t)(object - reader->objects);
+    struct restic_bytes plain = {0};
+    bool intact = true;
+
+    for (size_t i = 0; object->indexed && i < reader->entry_count; i++) {
+        struct restic_entry *entry = &reader->entries[i];
+        if (entry->pack != pack)
+            continue;
+
+        struct ppn_slice sealed = restic_blob_in(&entry->blob, file);
+        plain.size = 0;
+        entry->damaged = !restic_blob_open(&reader->secret, &entry->blob, sealed, &plain);
+        intact = intact && !entry->damaged;
+        if (!entry->damaged && salvaged != NULL)
+            memcpy(restic_pack_add(salvaged, &entry->blob), sealed.data, sealed.size);
+    }
+
+    free(plain.data);
+    return intact;
+}
+
+/* Returns true if two reads give the same damaged bytes, which are then in `file`. */
+static bool is_damaged(struct restic_reader *reader, const struct restic_object *object,
+                       struct restic_bytes *file)
+{
+    struct restic_job *job = reader->job;
+    struct ppn_hash hashes[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        if (restic_object_read(job, object, file) != PPN_OK)
+            return false;
+
+        hashes[i] = restic_hash(restic_slice(file));
+        if (check_blobs(reader, object, restic_slice(file), NULL) &&
+            ppn_hash_equal(&hashes[i], &object->id))
+            return false;
+    }
+
+    if (!ppn_hash_equal(&hashes[0], &hashes[1]))
+        (void)ppn_fail(&job->failure, PPN_ERROR_IO,
+                       "a file in %s reads differently each time. Check the disk, its cable, and "
+                       "the memory of %s",
+                       job->repo.location.text, job->node);
+    return restic_reader_ok(reader);
+}
+
+static void repair_object(struct restic_repair *repair, struct restic_object *object,
+                          struct restic_bytes *file)
+{
+    struct restic_reader *reader = &repair->reader;
+    struct restic_pack salvaged = {0};
+
+    if (!restic_hash_is(restic_slice(file), &object->id) &&
+        (restic_reader_cached(reader, object, file) || restic_correct_bit(file, &object->id))) {
+        object->damaged = !wrote(
+            repair, restic_object_write(reader->job, object->type, restic_slice(file), true));
+    } else if (object->type == RESTIC_PACK_FILE) {
+        (void)check_blobs(reader, object, restic_slice(file), &salvaged);
+        (void)wrote(repair, restic_pack_store(reader, &salvaged));
+    }
+}
+
+void restic_repair_check(struct restic_repair *repair, struct restic_object *object)
+{
+    struct restic_bytes file = {0};
+
+    /* No backup uses an unindexed pack, and another machine may still be writing it. */
+    if (!restic_reader_ok(&repair->reader) || object->checked ||
+        (object->type == RESTIC_PACK_FILE && !object->indexed))
+        return;
+
+    object->checked = true;
+    object->damaged = is_damaged(&repair->reader, object, &file);
+    repair->damaged_files += object->damaged;
+    repair->stale_index |= object->damaged;
+    if (object->damaged && may_write(repair))
+        repair_object(repair, object, &file);
+    free(file.data);
+}
+
+/* Returns the number of objects that it has moved. */
+static uint32_t quarantine(struct restic_repair *repair, enum restic_object_type type)
+{
+    const struct restic_reader *reader = &repair->reader;
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < reader->object_count && may_write(repair); i++)
+        if (reader->objects[i].damaged && reader->objects[i].type == type)
+            count += wrote(repair, restic_object_quarantine(reader->job, &reader->objects[i]));
+    return count;
+}
+
+static void rebuild(struct restic_repair *repair)
+{
+    if (may_write(repair))
+        (void)wrote(repair, restic_rebuild_index(repair->reader.job));
+}
+
+bool restic_repair_settle(struct restic_repair *repair)
+{
+    struct restic_reader *reader = &repair->reader;
+    bool misread = false; /* a suspect is intact, so what was loaded from it may be incomplete */
+
+    for (size_t i = 0; i < reader->object_count; i++) {
+        struct restic_object *object = &reader->objects[i];
+        if (!object->suspect || object->damaged)
+            continue;
+
+        object->checked = object->suspect = false;
+        restic_repair_check(repair, object);
+        misread |= !object->damaged;
+    }
+
+    repair->damaged_files += (uint32_t)reader->missing_packs;
+    repair->stale_index |= reader->missing_packs > 0;
+    reader->missing_packs = 0;
+    if (!may_write(repair) || !(repair->stale_index || misread))
+        return false;
+
+    repair->lost_snapshots += quarantine(repair, RESTIC_SNAPSHOT_FILE);
+    (void)quarantine(repair, RESTIC_INDEX_FILE);
+    rebuild(repair);
+    if (quarantine(repair, RESTIC_PACK_FILE) > 0)
+        rebuild(repair);
+
+    repair->stale_index = false;
+    return may_write(repair) && restic_reader_load(reader);
+}

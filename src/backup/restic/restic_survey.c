@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_survey.h"
+
+#include <sodium.h>
+
+#include "backup/restic/restic_child.h"
+#include "backup/restic/restic_pieces.h"
+#include "backup/restic/restic_repair.h"
+#include "base/json.h"
+#include "base/number.h"
+
+enum { DEPTH_MAX = 8, PACK_BYTES = 8 * 1024 * 1024 };
+
+struct loss {
+    uint32_t pieces;
+    bool dangling;
+};
+
+/* The most pieces that are lost with a file or folder of this name. */
+static uint32_t pieces_in(const char *name)
+{
+    if (strcmp(name, "disk") == 0 || strcmp(name, RESTIC_MANIFEST) == 0)
+        return RESTIC_PIECES_END;
+    return strchr(name, '.') == NULL ? RESTIC_FOLDER_PIECES : 1;
+}
+
+static struct loss survey_file(struct restic_reader *reader, const json_t *node)
+{
+    const json_t *content = json_object_get(node, "content");
+    const json_t *suspects = json_object_get(reader->job->order, "suspects");
+    bool suspect = json_object_get(suspects, ppn_json_text(node, "name")) != NULL;
+    struct restic_bytes plain = {0};
+    struct loss loss = {0};
+
+    for (size_t i = 0; suspect && i < json_array_size(content); i++) {
+        struct restic_entry *entry = restic_reader_entry(reader, json_array_get(content, i));
+        if (entry != NULL && !entry->blob.tree && !entry->surveyed)
+            entry->surveyed = restic_reader_blob(reader, json_array_get(content, i), &plain);
+    }
+    free(plain.data);
+
+    for (size_t i = 0; i < json_array_size(content); i++)
+        loss.dangling |= restic_reader_entry(reader, json_array_get(content, i)) == NULL;
+    if (loss.dangling || json_array_size(content) == 0)
+        loss.pieces = pieces_in(ppn_json_text(node, "name"));
+    return loss;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
+static struct loss survey_node(struct restic_reader *reader, const json_t *node, unsigned depth)
+{
+    const json_t *id = json_object_get(node, "subtree");
+    if (id == NULL || depth == DEPTH_MAX)
+        return survey_file(reader, node);
+
+    struct restic_entry *entry = restic_reader_entry(reader, id);
+    if (entry != NULL && entry->surveyed)
+        return (struct loss){entry->lost_pieces, entry->dangling};
+
+    json_auto_t *tree = restic_reader_tree(reader, id);
+    if (tree == NULL || entry == NULL)
+        return (struct loss){pieces_in(ppn_json_text(node, "name")), true};
+
+    const json_t *nodes = json_object_get(tree, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        struct loss loss = survey_node(reader, json_array_get(nodes, i), depth + 1);
+        entry->lost_pieces = (uint32_t)ppn_min(entry->lost_pieces + loss.pieces, RESTIC_PIECES_END);
+        entry->dangling |= loss.dangling;
+    }
+
+    entry->surveyed = true;
+    return (struct loss){entry->lost_pieces, entry->dangling};
+}
+
+/* Returns NULL unless the object is a readable snapshot of PPN. */
+static json_t *load_snapshot(struct restic_reader *reader, struct restic_object *object)
+{
+    json_auto_t *snapshot = object->type == RESTIC_SNAPSHOT_FILE && !object->damaged
+                                ? restic_reader_document(reader, object)
+                                : NULL;
+
+    return strcmp(ppn_json_text(snapshot, "hostname"), "ppn") == 0 ? json_incref(snapshot) : NULL;
+}
+
+/* A node for a snapshot's root. It is named like the disk, because losing either loses everything. */
+static json_t *root_of(const json_t *snapshot)
+{
+    return json_pack("{s:s, s:s}", "name", "disk", "subtree", ppn_json_text(snapshot, "tree"));
+}
+
+json_t *restic_survey(struct restic_reader *reader, bool *dangling)
+{
+    json_t *damaged = json_object();
+
+    *dangling = false;
+    for (size_t i = 0; i < reader->object_count; i++) {
+        struct restic_object *object = &reader->objects[i];
+        json_auto_t *snapshot = load_snapshot(reader, object);
+        if (snapshot == NULL)
+            continue;
+
+        json_auto_t *root = root_of(snapshot);
+        struct loss loss = survey_node(reader, root, 0);
+        struct restic_snapshot backup;
+        *dangling |= loss.dangling;
+        (void)ppn_json_put(snapshot, "id", ppn_json_hex(&object->id, sizeof(object->id)));
+        if (loss.pieces == 0 || !restic_snapshot_read(snapshot, &backup) || !backup.complete)
+            continue;
+
+        uint64_t bytes = ppn_min((uint64_t)loss.pieces << RESTIC_PIECE_BITS, backup.data_bytes);
+        backup.id[RESTIC_SHORT_ID] = '\0';
+        (void)ppn_json_put(damaged, backup.id, json_integer((json_int_t)bytes));
+    }
+    return damaged;
+}
+
+/* ---- the write-off ---- */
+
+static void need(const struct restic_reader *reader, bool done)
+{
+    if (!done && restic_reader_ok(reader))
+        (void)ppn_fail(&reader->job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+/* The nonce is a keyed hash of the text, so that the same text gives the same file. */
+static void seal_text(const struct restic_reader *reader, struct ppn_slice text, uint8_t *sealed)
+{
+    (void)crypto_generichash(sealed, RESTIC_NONCE_BYTES, text.data, text.size,
+                             (const uint8_t *)&reader->secret, sizeof(reader->secret));
+    restic_seal(&reader->secret, text, sealed);
+}
+
+/* Adds the tree to the pack, and makes `node` refer to it. */
+static void add_tree(struct restic_reader *reader, struct restic_pack *pack, const json_t *tree,
+                     json_t *node)
+{
+    char *text = json_dumps(tree, JSON_COMPACT);
+    need(reader, text != NULL);
+    if (text == NULL)
+        return;
+
+    struct ppn_slice plain = ppn_slice(text, strlen(text));
+    struct restic_blob blob = {
+        .id = restic_hash(plain), .size = (uint32_t)plain.size + RESTIC_SEAL_BYTES, .tree = true};
+    seal_text(reader, plain, restic_pack_add(pack, &blob));
+    free(text);
+
+    need(reader, ppn_json_put(node, "subtree", ppn_json_hex(&blob.id, sizeof(blob.id))));
+    if (pack->file.size >= PACK_BYTES)
+        (void)!restic_pack_store(reader, pack);
+}
+
+static json_t *gap_for(const json_t *node)
+{
+    return json_pack("{s:s, s:s, s:i, s:s, s:s, s:[]}", "name", ppn_json_text(node, "name"), "type",
+                     "file", "mode", 0600, "mtime", "2000-01-01T00:00:00Z", "atime",
+                     "2000-01-01T00:00:00Z", "content");
+}
+
+/* Rewrites a dangling folder. Returns false if `node` is a file or is lost itself. */
+/* NOLINTNEXTLINE(misc-no-recursion): nothing is dangling below DEPTH_MAX */
+static bool rewrite(struct restic_reader *reader, struct restic_pack *pack, json_t *node,
+                    unsigned depth)
+{
+    json_auto_t *tree =
+        depth < DEPTH_MAX ? restic_reader_tree(reader, json_object_get(node, "subtree")) : NULL;
+    json_t *nodes = json_object_get(tree, "nodes");
+    if (tree == NULL)
+        return false;
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        json_t *child = json_array_get(nodes, i);
+        if (survey_node(reader, child, depth + 1).dangling &&
+            !rewrite(reader, pack, child, depth + 1))
+            need(reader, json_array_set_new(nodes, i, gap_for(child)) == 0);
+    }
+
+    add_tree(reader, pack, tree, node);
+    return true;
+}
+
+/* Returns false if the snapshot needs no replacement. */
+static bool rewrite_snapshot(struct restic_reader *reader, struct restic_pack *pack,
+                             json_t *snapshot)
+{
+    json_auto_t *root = root_of(snapshot);
+    json_t *tags = json_object_get(snapshot, "tags");
+    if (!survey_node(reader, root, 0).dangling)
+        return false;
+
+    if (!rewrite(reader, pack, root, 0)) {
+        json_auto_t *nothing = json_pack("{s:[o]}", "nodes", gap_for(root));
+        add_tree(reader, pack, nothing, root);
+    }
+
+    need(reader, json_object_set(snapshot, "tree", json_object_get(root, "subtree")) == 0);
+    if (!ppn_json_has(tags, "damaged"))
+        (void)json_array_append_new(tags, json_string("damaged"));
+    return true;
+}
+
+static void replace_snapshot(struct restic_reader *reader, const char *id, const json_t *snapshot)
+{
+    const char *const forget[] = {"forget", "--quiet", id, NULL};
+    struct restic_call call = {.arguments = forget, .patience = RESTIC_LONG};
+    char *text = json_dumps(snapshot, JSON_COMPACT);
+    struct restic_bytes file = {0};
+    need(reader, text != NULL);
+    if (text == NULL)
+        return;
+
+    seal_text(reader, ppn_slice(text, strlen(text)),
+              restic_bytes_grow(&file, strlen(text) + RESTIC_SEAL_BYTES));
+    free(text);
+
+    struct ppn_hash hash = restic_hash(restic_slice(&file));
+    json_auto_t *new_id = ppn_json_hex(&hash, sizeof(hash));
+    const struct restic_object *stored = restic_reader_object(reader, new_id);
+    /* The same file results if only trees of an earlier write-off were lost. They are back now. */
+    if (new_id != NULL && strcmp(json_string_value(new_id), id) != 0 &&
+        (stored != NULL || restic_object_write(reader->job, RESTIC_SNAPSHOT_FILE,
+                                               restic_slice(&file), false) == PPN_OK))
+        (void)!restic_child_run(reader->job, &call, NULL);
+    free(file.data);
+}
+
+void restic_write_off(struct restic_reader *reader)
+{
+    json_auto_t *replacements = json_object();
+    struct restic_pack pack = {0};
+
+    for (size_t i = 0; i < reader->object_count; i++) {
+        json_auto_t *snapshot = load_snapshot(reader, &reader->objects[i]);
+        char id[RESTIC_ID_TEXT];
+
+        ppn_hex(reader->objects[i].id.bytes, sizeof(struct ppn_hash), id);
+        if (snapshot != NULL && rewrite_snapshot(reader, &pack, snapshot))
+            need(reader, json_object_set(replacements, id, snapshot) == 0);
+    }
+    if (restic_pack_store(reader, &pack) != PPN_OK)
+        return;
+
+    /* A tree that failed to load just now may be intact, and must not be written off. */
+    for (size_t i = 0; i < reader->object_count; i++)
+        if (reader->objects[i].suspect)
+            (void)ppn_fail(&reader->job->failure, PPN_ERROR_IO, "%s has new damage",
+                           reader->job->repo.location.text);
+    if (!restic_reader_ok(reader) || restic_rebuild_index(reader->job) != PPN_OK)
+        return;
+
+    for (void *at = json_object_iter(replacements); at != NULL && restic_reader_ok(reader);
+         at = json_object_iter_next(replacements, at))
+        replace_snapshot(reader, json_object_iter_key(at), json_object_iter_value(at));
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: ISC
+/* The verb `verify`: one slice of a verification (backup/verify.h). Objects are read in the order of
+ * their ids, so one id is enough to continue in the next slice or the next week.
+ *
+ *   order   after        the last id that was read, or ""
+ *           read_bytes   by the earlier slices
+ *           limit_bytes  for all slices together, which read one share at most. Absent: read all
+ *           pending      ids of objects whose repair has failed
+ *           survey       find the damaged backups even if no new damage is found
+ *           suspects     its keys name the pieces that a restore has failed on
+ *           write_off    see restic_survey.h
+ *   answer  after, read_bytes, pending, total_bytes, damaged_files, lost_backups, finished
+ *           wrapped      the last object has been read
+ *           obstacle     why the repair failed, if it did
+ *           damaged, dangling   only after a survey */
+
+#include "backup/core/backup_verify.h"
+#include "backup/restic/restic_child.h"
+#include "backup/restic/restic_repair.h"
+#include "backup/restic/restic_survey.h"
+#include "base/json.h"
+#include "os/os_clock.h"
+
+enum {
+    SLICE_S = 300,   /* backups and restores wait for a slice */
+    SURVEYS_MAX = 8, /* each one can uncover damage in further trees */
+    PENDING_MAX = 256
+};
+
+static bool is_ordered(const struct restic_job *job, const char *key)
+{
+    return json_is_true(json_object_get(job->order, key));
+}
+
+static uint64_t total_bytes(const struct restic_reader *reader)
+{
+    uint64_t total = 0;
+
+    for (size_t i = 0; i < reader->object_count; i++)
+        total += reader->objects[i].size;
+    return total;
+}
+
+static void read_share(struct restic_repair *repair)
+{
+    struct restic_reader *reader = &repair->reader;
+    struct restic_job *job = reader->job;
+    struct ppn_instant end = ppn_after(os_clock_monotonic(), ppn_seconds(SLICE_S));
+    bool all = json_object_get(job->order, "limit_bytes") == NULL, paused = false;
+    uint64_t total = total_bytes(reader), done = ppn_json_count(job->order, "read_bytes");
+    uint64_t limit = all ? UINT64_MAX : ppn_json_count(job->order, "limit_bytes");
+    uint64_t share = all ? UINT64_MAX : backup_verify_share(total, limit);
+    char after[RESTIC_ID_TEXT], id[RESTIC_ID_TEXT];
+    size_t at = 0;
+
+    (void)ppn_text_copy(after, sizeof(after), restic_job_text(job, "after"));
+    for (; at < reader->object_count && !paused && restic_reader_ok(reader); at++) {
+        struct restic_object *object = &reader->objects[at];
+        ppn_hex(object->id.bytes, sizeof(object->id), id);
+        if (strcmp(id, after) <= 0)
+            continue;
+        /* The first object may exceed the limit, or it would stop the rotation for ever. */
+        if (done >= share || (done > 0 && object->size > limit - done))
+            break;
+
+        restic_repair_check(repair, object);
+        done += object->size;
+        memcpy(after, id, sizeof(after));
+        restic_progress(done, share < total ? share : total);
+        paused = ppn_due(end, os_clock_monotonic());
+    }
+
+    bool wrapped = share > 0 && at == reader->object_count;
+    (void)json_object_update_new(
+        job->answer, json_pack("{s:s, s:I, s:I, s:b, s:b}", "after", wrapped ? "" : after,
+                               "read_bytes", (json_int_t)done, "total_bytes", (json_int_t)total,
+                               "wrapped", wrapped, "finished", wrapped || !paused));
+}
+
+/* Repeats the survey until it finds nothing more to repair. Returns whether a backup is dangling. */
+static bool survey(struct restic_repair *repair)
+{
+    struct restic_reader *reader = &repair->reader;
+    struct restic_job *job = reader->job;
+
+    for (unsigned round = 0; round < SURVEYS_MAX; round++) {
+        bool dangling;
+        (void)ppn_json_put(job->answer, "damaged", restic_survey(reader, &dangling));
+        (void)ppn_json_put(job->answer, "dangling", json_boolean(dangling));
+
+        /* The missing blobs may be in packs whose index file is gone. */
+        size_t unindexed = round == 0 && dangling ? reader->unindexed_packs : 0;
+        repair->stale_index |= unindexed > 0;
+        if (!restic_repair_settle(repair))
+            return dangling;
+        if (repair->damaged_files == 0 && reader->unindexed_packs < unindexed)
+            repair->damaged_files = 1;
+    }
+
+    (void)ppn_fail(&job->failure, PPN_ERROR_IO,
+                   "%s shows new damage after every repair. Back up to another destination",
+                   job->repo.location.text);
+    return false;
+}
+
+/* A survey reads all trees, so it runs only once per rotation unless there is a sign of damage. */
+static bool needs_survey(const struct restic_repair *repair)
+{
+    const struct restic_job *job = repair->reader.job;
+    bool finished = json_is_true(json_object_get(job->answer, "finished"));
+
+    return repair->damaged_files > 0 || json_is_true(json_object_get(job->answer, "wrapped")) ||
+           (finished && (is_ordered(job, "survey") || repair->reader.unindexed_packs > 0));
+}
+
+static void report(const struct restic_repair *repair)
+{
+    const struct restic_reader *reader = &repair->reader;
+    json_t *answer = reader->job->answer, *pending = json_array();
+
+    for (size_t i = 0; i < reader->object_count && json_array_size(pending) < PENDING_MAX; i++)
+        if (reader->objects[i].damaged)
+            (void)json_array_append_new(
+                pending, ppn_json_hex(&reader->objects[i].id, sizeof(struct ppn_hash)));
+
+    (void)ppn_json_put(answer, "pending", pending);
+    (void)ppn_json_put(answer, "damaged_files", json_integer(repair->damaged_files));
+    (void)ppn_json_put(answer, "lost_backups", json_integer(repair->lost_snapshots));
+    if (repair->obstacle.code != PPN_OK &&
+        !ppn_json_put(answer, "obstacle", json_string(repair->obstacle.text)))
+        (void)ppn_json_put(answer, "obstacle", json_string("the destination is not writable"));
+}
+
+static void verify(struct restic_repair *repair)
+{
+    struct restic_reader *reader = &repair->reader;
+    const json_t *pending = json_object_get(reader->job->order, "pending");
+
+    for (size_t i = 0; i < json_array_size(pending); i++) {
+        struct restic_object *object = restic_reader_object(reader, json_array_get(pending, i));
+        if (object != NULL)
+            restic_repair_check(repair, object);
+    }
+    (void)restic_repair_settle(repair);
+
+    read_share(repair);
+    (void)restic_repair_settle(repair);
+
+    /* New damage postpones the write-off, because the next backup may still make up for it. */
+    if (needs_survey(repair) && survey(repair) && is_ordered(reader->job, "write_off") &&
+        repair->damaged_files == 0 && repair->obstacle.code == PPN_OK) {
+        restic_write_off(reader);
+        if (restic_reader_load(reader))
+            (void)survey(repair);
+    }
+    report(repair);
+}
+
+enum ppn_error restic_job_verify(struct restic_job *job)
+{
+    struct restic_repair repair = {0};
+
+    if (restic_reader_open(&repair.reader, job))
+        verify(&repair);
+
+    restic_reader_close(&repair.reader);
+    restic_job_tidy(job);
+    return job->failure.code;
+}

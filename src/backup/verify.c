@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: ISC
+#include "backup/verify.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/usb_client.h"
+#include "backup/verify_state.h"
+#include "node/api/action.h"
+#include "os/os_random.h"
+
+enum {
+    LOOK_S = 5,
+    SYNC_PATIENCE_S = 60 /* to wait for the other members' settings after a start */
+};
+
+enum ppn_error node_verifier_of(const struct node_pool *pool, const struct restic_repository *repo,
+                                struct ppn_node_id *verifier, struct ppn_failure *failure)
+{
+    const uint64_t feature = PPN_FEATURE_BACKUP_VERIFICATION;
+    struct ppn_failure ignored;
+    struct node_member member;
+    if (node_repository_runner(pool, repo, NULL, verifier, failure) != PPN_OK)
+        return failure->code;
+
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
+        if (memcmp(&member.id, verifier, sizeof(*verifier)) < 0 &&
+            node_member_alive(pool, &member.id) &&
+            node_repository_check_runner(pool, repo, &member.id, NULL) == PPN_OK &&
+            node_check_features(pool, &member.id, feature, &ignored) == PPN_OK)
+            *verifier = member.id;
+
+    return node_check_features(pool, verifier, feature, failure);
+}
+
+/* ---- pauses ---- */
+
+static struct ppn_instant now_of(const struct node_verifier *verifier)
+{
+    return os_now(verifier->backups->flows->pool->loop);
+}
+
+void verify_pause(struct node_verifier *verifier, const char *key)
+{
+    struct verify_pause *oldest = verifier->pauses;
+
+    for (size_t i = 0; i < NODE_REPOSITORIES_MAX; i++)
+        if (ppn_before(verifier->pauses[i].until, oldest->until))
+            oldest = &verifier->pauses[i];
+
+    (void)ppn_text_copy(oldest->key, sizeof(oldest->key), key);
+    oldest->until = ppn_after(now_of(verifier), ppn_seconds(BACKUP_HOUR_S));
+}
+
+static bool is_paused(const struct node_verifier *verifier, const char *key)
+{
+    for (size_t i = 0; i < NODE_REPOSITORIES_MAX; i++)
+        if (strcmp(verifier->pauses[i].key, key) == 0 &&
+            !ppn_due(verifier->pauses[i].until, now_of(verifier)))
+            return true;
+    return false;
+}
+
+/* ---- starting a verification ---- */
+
+static enum backup_verify_scope due(const struct node_verifier *verifier,
+                                    const struct restic_repository *repo)
+{
+    struct backup_verify_facts facts = verify_facts(verifier->backups, repo);
+    return backup_verify_due(&facts, verify_clock(verifier->backups));
+}
+
+static void on_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct node_verifier *verifier = context;
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    (void)task;
+
+    verifier->beginning = false;
+    restic_repository_key(verifier->repo.location.text, key);
+    if (failure != NULL)
+        verify_pause(verifier, key);
+}
+
+/* An absent destination gets no task, because a rotated disk is absent most of the time. */
+static void on_probed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    struct node_verifier *verifier = context;
+    const struct node_flows *flows = verifier->backups->flows;
+    struct node_task_request request = {.asker = flows->pool->identity.id};
+    enum backup_verify_scope scope = due(verifier, &verifier->repo);
+    struct ppn_failure cause;
+    uint8_t random[10];
+    (void)result;
+
+    verifier->probe = NULL;
+    if (scope == BACKUP_VERIFY_NOTHING || flows->pool->stopping ||
+        (failure != NULL && failure->code == PPN_ERROR_UNREACHABLE)) {
+        on_begun(verifier, NULL, failure);
+        return;
+    }
+
+    os_random_bytes(random, sizeof(random));
+    request.id = ppn_request_id_make(verify_clock(verifier->backups).unix_ms, random);
+    verify_task_describe(&verifier->repo, scope, true, &request);
+    verifier->beginning = true;
+    if (node_task_begin(flows->tasks, &request, on_begun, verifier, &cause) != PPN_OK)
+        on_begun(verifier, NULL, &cause);
+}
+
+static bool is_busy(const struct node_verifier *verifier)
+{
+    const struct node_flows *flows = verifier->backups->flows;
+
+    for (const struct node_task *task = NULL; (task = node_tasks_next(flows->tasks, task)) != NULL;)
+        if (!node_task_finished(task) && node_task_kind_of(task) == &verify_task_kind)
+            return true;
+
+    return verifier->probe != NULL || verifier->beginning || verifier->deleter.job != NULL ||
+           verifier->backups->first != NULL || flows->pool->load.power == PPN_POWER_BATTERY;
+}
+
+static void attend(struct node_verifier *verifier, const struct restic_repository *repo)
+{
+    struct node_backups *backups = verifier->backups;
+    struct node_restic_request request = {.repo = repo, .context = verifier, .done = on_probed};
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    struct ppn_failure ignored; /* the next look tries again */
+
+    restic_repository_key(repo->location.text, key);
+    node_deleter_work(&verifier->deleter, repo, !is_busy(verifier) && !is_paused(verifier, key));
+    if (is_busy(verifier) || is_paused(verifier, key))
+        return;
+
+    if (verify_get(backups, VERIFY_RECORD_PREFIX, key) == NULL) {
+        json_t *first = json_pack("{s:I}", "share_at", (json_int_t)verify_clock(backups).unix_ms);
+        (void)!verify_set(backups, VERIFY_RECORD_PREFIX, key, first, NULL, NULL, &ignored);
+    } else if (due(verifier, repo) != BACKUP_VERIFY_NOTHING) {
+        verifier->repo = *repo;
+        verifier->probe =
+            node_restic_order(backups->restics, &request, json_pack("{s:s}", "verb", "prepare"));
+    }
+}
+
+static bool may_work(const struct node_verifier *verifier)
+{
+    const struct node_pool *pool = verifier->backups->flows->pool;
+
+    return pool->phase == NODE_MEMBER && !pool->stopping && node_settled(pool) &&
+           (node_shared_synced(verifier->backups->shared) ||
+            ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(verifier)));
+}
+
+/* The timer runs only while the pool has a destination. */
+static void look(void *context)
+{
+    struct node_verifier *verifier = context;
+    const struct node_pool *pool = verifier->backups->flows->pool;
+    uint64_t arrivals = node_usb_arrivals(verifier->backups->usb);
+    struct restic_repository repo;
+    struct ppn_failure ignored;
+    struct ppn_node_id chosen;
+
+    if (arrivals != verifier->usb_arrivals)
+        memset(verifier->pauses, 0, sizeof(verifier->pauses));
+    verifier->usb_arrivals = arrivals;
+
+    for (uint32_t cursor = 0; node_repository_next(verifier->backups, &cursor, &repo);) {
+        os_timer_after(&verifier->timer, ppn_seconds(LOOK_S));
+        if (may_work(verifier) && node_verifier_of(pool, &repo, &chosen, &ignored) == PPN_OK &&
+            ppn_node_id_equal(&chosen, &pool->identity.id))
+            attend(verifier, &repo);
+    }
+    sodium_memzero(&repo, sizeof(repo));
+}
+
+/* The delay lets the schedule start its next backup first. */
+static void on_settings(void *context)
+{
+    struct node_verifier *verifier = context;
+    os_timer_after(&verifier->timer, ppn_seconds(1));
+}
+
+bool node_verifier_open(struct node_backups *backups, struct node_report *report,
+                        struct retention_history history)
+{
+    struct node_verifier *verifier = calloc(1, sizeof(*verifier));
+    if (verifier == NULL)
+        return false;
+
+    backups->verifier = verifier;
+    verifier->backups = verifier->deleter.backups = backups;
+    verifier->report = report;
+    verifier->deleter.history = history;
+    verifier->watch = (struct node_shared_watch){.changed = on_settings, .context = verifier};
+
+    node_tasks_register(backups->flows->tasks, &verify_task_kind, verifier);
+    node_shared_watch(backups->shared, &verifier->watch);
+    os_timer_init(&verifier->timer, backups->flows->pool->loop, look, verifier);
+    on_settings(verifier);
+    return true;
+}
+
+void node_verifier_close(struct node_backups *backups)
+{
+    struct node_verifier *verifier = backups->verifier;
+
+    os_timer_stop(&verifier->timer);
+    node_shared_unwatch(backups->shared, &verifier->watch);
+    node_restic_cancel(verifier->probe);
+    node_restic_cancel(verifier->deleter.job);
+
+    sodium_memzero(verifier, sizeof(*verifier));
+    free(verifier);
+    backups->verifier = NULL;
+}

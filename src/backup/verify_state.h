@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the parts of verify.h share: verify.c starts the work, verify_task.c runs a verification, and
+ * verify_record.c keeps its results. */
+
+#include "backup/deletion.h"
+#include "backup/flow.h"
+#include "backup/verify.h"
+#include "node/pool/shared_settings.h"
+
+#define NODE_VERIFY_KIND "verify-backups"
+
+enum { VERIFY_DAMAGED_MAX = 3000 }; /* backups that a record names; it must fit into a setting */
+
+struct node_verifier {
+    struct node_backups *backups;
+    struct node_report *report;
+    struct node_deleter deleter;
+    struct node_shared_watch watch;
+    struct os_timer timer;
+
+    struct node_restic *probe; /* finds out whether `repo` is connected */
+    struct restic_repository repo;
+    bool beginning;                        /* a task is being stored */
+    const void *running;                   /* the work of the task whose slice is running */
+    char full[RESTIC_REPOSITORY_KEY_TEXT]; /* a destination that urgently needs a prune */
+
+    uint64_t usb_arrivals;
+    struct verify_pause {
+        char key[RESTIC_REPOSITORY_KEY_TEXT];
+        struct ppn_instant until;
+    } pauses[NODE_REPOSITORIES_MAX];
+};
+
+struct backup_clock verify_clock(const struct node_backups *backups);
+/* Stops the scheduled work on this destination for an hour. */
+void verify_pause(struct node_verifier *verifier, const char *key);
+
+/* Read and write the setting PREFIX + KEY. verify_set takes over `value`. */
+const json_t *verify_get(const struct node_backups *backups, const char *prefix, const char *key);
+enum ppn_error verify_set(const struct node_backups *backups, const char *prefix, const char *key,
+                          json_t *value, node_shared_done_fn *done, void *context,
+                          struct ppn_failure *failure) PPN_CHECK;
+/* Reads a time from a setting, within the range of core/backup_keep.h. */
+int64_t verify_time(const json_t *object, const char *key);
+
+struct backup_verify_facts verify_facts(const struct node_backups *backups,
+                                        const struct restic_repository *repo);
+/* The order of the latest report that changed the destination's backups. */
+uint64_t verify_last_change(const struct node_backups *backups, const char *key);
+
+struct verify_slice {
+    enum backup_verify_scope scope;
+    uint64_t last_change; /* when the slice began */
+    int64_t suspected_ms; /* the suspicion that it settles, or 0 */
+    const json_t *answer; /* of ppn-backup; NULL after a failure */
+    const struct ppn_failure *failure;
+};
+
+/* Returns the new record after a slice. */
+json_t *verify_record_after(const struct node_backups *backups, const char *key,
+                            const struct verify_slice *slice);
+
+extern const struct node_task_kind verify_task_kind;
+/* Fills in the request for node_task_begin, except for its id and asker. `repo` must live as long. */
+void verify_task_describe(const struct restic_repository *repo, enum backup_verify_scope scope,
+                          bool scheduled, struct node_task_request *request);

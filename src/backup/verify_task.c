@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: ISC
+/* The task that verifies one destination. Its only step runs a slice, stores the destination's
+ * record, and then stores its own position. */
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+
+#include "backup/verify_state.h"
+#include "base/json.h"
+#include "base/step.h"
+
+enum {
+    POLL_MS = 500,
+    CONNECT_S = 60 /* after a reboot, for the disk or the network to appear */
+};
+
+struct verification {
+    struct node_task *task;
+    struct node_verifier *verifier;
+    struct restic_repository repo;
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    struct node_restic *job;
+    struct verify_slice slice;
+    json_t *answer;
+    struct ppn_failure failure;
+    bool recording;
+};
+
+static void release(struct verification *work)
+{
+    if (work->verifier->running == work)
+        work->verifier->running = NULL;
+}
+
+/* The task fails if any backup cannot be restored in full, so that scripts notice. */
+static void conclude(struct verification *work, uint64_t damaged_files)
+{
+    const struct node_backups *backups = work->verifier->backups;
+    struct verify_status status = node_verify_status(backups, work->key);
+    const char *location = work->repo.location.text;
+    uint64_t read_mib = (ppn_json_count(work->answer, "read_bytes") + (1 << 20) - 1) >> 20;
+    uint64_t affected = status.damaged_backups + (damaged_files > 0 ? status.lost_backups : 0);
+    bool is_old_news = damaged_files == 0 &&
+                       json_is_true(json_object_get(node_task_state(work->task), "scheduled"));
+
+    if (status.obstacle[0] != '\0')
+        (void)ppn_fail(&work->failure, PPN_ERROR_CORRUPT,
+                       "the destination is damaged, and cannot be repaired: %s", status.obstacle);
+    else if (affected > 0 && !is_old_news)
+        (void)ppn_fail_with(&work->failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
+                            "%" PRIu64 " backup%s in %.100s lost data. New backups will be "
+                            "complete, and may repair the older ones; see {next}",
+                            affected, affected == 1 ? "" : "s", location);
+    if (work->failure.code != PPN_OK) {
+        node_task_end(work->task, &work->failure, NULL);
+        return;
+    }
+
+    const char *verdict = damaged_files > 0
+                              ? "Damage was found and repaired, and no backup lost data"
+                          : affected > 0 ? "No new damage was found"
+                                         : "No damage was found";
+    json_t *message =
+        work->slice.scope == BACKUP_VERIFY_SURVEY
+            ? json_sprintf("Checked the index of %s. %s.", location, verdict)
+            : json_sprintf("Verified %" PRIu64 " MiB in %s. %s.", read_mib, location, verdict);
+    node_task_end(work->task, NULL,
+                  json_pack("{s:o, s:s, s:o}", "message", message, "place", location,
+                            "verification", node_verify_json(backups, &work->repo)));
+}
+
+static void on_recorded(void *context, const struct ppn_failure *failure)
+{
+    struct verification *work = context;
+    const json_t *state = node_task_state(work->task), *answer = work->answer;
+    uint64_t damaged_files =
+        ppn_json_count(state, "damaged_files") + ppn_json_count(answer, "damaged_files");
+
+    work->recording = false;
+    release(work);
+    if (failure != NULL)
+        verify_pause(work->verifier, work->key);
+
+    if (work->failure.code != PPN_OK || failure != NULL) {
+        node_task_end(work->task, failure != NULL ? failure : &work->failure, NULL);
+    } else if (json_is_true(json_object_get(answer, "finished"))) {
+        conclude(work, damaged_files);
+    } else {
+        json_t *next = json_deep_copy(state);
+        (void)json_object_set(next, "after", json_object_get(answer, "after"));
+        (void)json_object_set(next, "read_bytes", json_object_get(answer, "read_bytes"));
+        (void)ppn_json_put(next, "damaged_files", json_integer((json_int_t)damaged_files));
+        node_task_step(work->task, &(struct node_task_step){.state = next});
+    }
+}
+
+static void write_history(const struct verification *work)
+{
+    const struct retention_history *history = &work->verifier->deleter.history;
+    struct retention_entry entry = {.action = "repair backups",
+                                    .failed = json_object_get(work->answer, "obstacle") != NULL};
+    uint64_t files = ppn_json_count(work->answer, "damaged_files");
+    if (files == 0)
+        return;
+
+    (void)snprintf(entry.note, sizeof(entry.note),
+                   "%.150s; damaged files: %" PRIu64 ", affected backups: %" PRIu64,
+                   work->repo.location.text, files,
+                   json_object_size(json_object_get(work->answer, "damaged")) +
+                       ppn_json_count(work->answer, "lost_backups"));
+    history->write(history->context, &entry);
+}
+
+static void on_slice(void *context, const struct node_restic_result *result,
+                     const struct ppn_failure *failure)
+{
+    struct verification *work = context;
+    const struct node_backups *backups = work->verifier->backups;
+    struct ppn_failure cause;
+
+    work->job = NULL;
+    if (failure != NULL && failure->code == PPN_ERROR_UNREACHABLE &&
+        node_task_resumed(work->task) && !node_task_waited(work->task, ppn_seconds(CONNECT_S))) {
+        release(work);
+        node_task_repeat(work->task, ppn_seconds(CONNECT_S / 10));
+        return;
+    }
+
+    json_decref(work->answer);
+    work->slice.answer = work->answer = failure == NULL ? json_deep_copy(result->answer) : NULL;
+    work->slice.failure = failure != NULL ? &work->failure : NULL;
+    if (failure != NULL)
+        work->failure = *failure;
+    write_history(work);
+
+    work->recording = true;
+    if (verify_set(backups, VERIFY_RECORD_PREFIX, work->key,
+                   verify_record_after(backups, work->key, &work->slice), on_recorded, work,
+                   &cause) != PPN_OK)
+        on_recorded(work, &cause);
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct verification *work = context;
+    node_task_progress(work->task, done_bytes, total_bytes > done_bytes ? total_bytes : done_bytes);
+}
+
+/* A share continues from the record, so that a failed task does not spend the week's limit twice. */
+static json_t *order_of(struct verification *work)
+{
+    const struct node_backups *backups = work->verifier->backups;
+    const json_t *record = verify_get(backups, VERIFY_RECORD_PREFIX, work->key);
+    const json_t *state = node_task_state(work->task);
+    struct backup_verify_facts facts = verify_facts(backups, &work->repo);
+    bool share = work->slice.scope == BACKUP_VERIFY_SHARE;
+    bool survey = !share || facts.dangling || facts.failed_ms != 0 || facts.suspected_ms != 0 ||
+                  ppn_json_count(record, "damaged_backups") > 0 || node_task_resumed(work->task);
+    uint64_t read_bytes =
+        share ? ppn_json_count(record, "share_bytes") : ppn_json_count(state, "read_bytes");
+
+    json_t *order = json_pack("{s:s, s:s, s:I, s:b, s:b, s:o*}", "verb", "verify", "after",
+                              ppn_json_text(share ? record : state, "after"), "read_bytes",
+                              (json_int_t)read_bytes, "survey", survey, "write_off",
+                              backup_write_off_due(&facts, verify_clock(backups).unix_ms),
+                              "pending", json_deep_copy(json_object_get(record, "pending")));
+    if (work->slice.scope != BACKUP_VERIFY_ALL)
+        (void)ppn_json_put(order, "limit_bytes",
+                           json_integer(share ? (json_int_t)facts.limit_bytes : 0));
+
+    /* A suspicion that is going to cause a full pass is left to that pass. */
+    bool settles = work->slice.scope == BACKUP_VERIFY_ALL ||
+                   !backup_suspicion_reads_all(&facts, verify_clock(backups).unix_ms);
+    const json_t *suspicion = verify_get(backups, VERIFY_SUSPECT_PREFIX, work->key);
+    work->slice.suspected_ms = settles ? facts.suspected_ms : 0;
+    if (facts.suspected_ms != 0)
+        (void)ppn_json_put(order, "suspects", json_deep_copy(json_object_get(suspicion, "pieces")));
+    return order;
+}
+
+static void run_slice(void *context)
+{
+    struct verification *work = context;
+    struct node_backups *backups = work->verifier->backups;
+    struct node_restic_request request = {
+        .repo = &work->repo, .context = work, .done = on_slice, .progress = on_progress};
+    bool scheduled = json_is_true(json_object_get(node_task_state(work->task), "scheduled"));
+    if (work->recording)
+        return;
+
+    /* A backup's stream would time out behind a slice. */
+    if (backups->first != NULL || work->verifier->running != NULL ||
+        (scheduled && backups->flows->pool->load.power == PPN_POWER_BATTERY)) {
+        node_task_repeat(work->task, ppn_ms(POLL_MS));
+        return;
+    }
+    if (node_repository_find(backups, work->key, &work->repo, &work->failure) != PPN_OK) {
+        node_task_end(work->task, &work->failure, NULL);
+        return;
+    }
+
+    work->verifier->running = work;
+    work->slice.last_change = verify_last_change(backups, work->key);
+    work->job = node_restic_order(backups->restics, &request, order_of(work));
+    if (work->job == NULL)
+        on_slice(work, NULL, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
+}
+
+static void cancel(void *context)
+{
+    struct verification *work = context;
+    const struct ppn_failure failure = {.code = PPN_ERROR_CANCELLED,
+                                        .text = "the verification was cancelled"};
+
+    node_restic_cancel(work->job);
+    if (work->recording)
+        work->failure = failure;
+    else
+        on_slice(work, NULL, &failure);
+}
+
+static bool open_work(void *context, struct node_task *task, void *verifier)
+{
+    struct verification *work = context;
+    uint64_t scope = ppn_json_count(node_task_state(task), "scope");
+
+    work->task = task;
+    work->verifier = verifier;
+    work->slice.scope =
+        scope <= BACKUP_VERIFY_ALL ? (enum backup_verify_scope)scope : BACKUP_VERIFY_SURVEY;
+    restic_repository_key(node_task_state_text(task, "place"), work->key);
+    return true;
+}
+
+static void close_work(void *context)
+{
+    struct verification *work = context;
+
+    release(work);
+    node_restic_cancel(work->job);
+    node_shared_forget(work->verifier->backups->shared, work);
+    json_decref(work->answer);
+    sodium_memzero(&work->repo, sizeof(work->repo));
+}
+
+static const struct node_step_row steps[] = {{"read", "Verifying the backups", .run = run_slice}};
+
+const struct node_task_kind verify_task_kind = {.name = NODE_VERIFY_KIND,
+                                                .version = 1,
+                                                .steps = steps,
+                                                .step_count = 1,
+                                                .work_size = sizeof(struct verification),
+                                                .open_work = open_work,
+                                                .on_cancel = cancel,
+                                                .close_work = close_work};
+
+void verify_task_describe(const struct restic_repository *repo, enum backup_verify_scope scope,
+                          bool scheduled, struct node_task_request *request)
+{
+    request->kind = &verify_task_kind;
+    request->subject = ppn_name_valid(repo->location.host) ? repo->location.host : "server";
+    request->step.state = json_pack("{s:s, s:i, s:b}", "place", repo->location.text, "scope",
+                                    (int)scope, "scheduled", scheduled);
+}

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: ISC
+#include "cli/backup/cli_verify.h"
+
+#include "base/json.h"
+#include "cli/backup/cli_schedule.h"
+#include "cli/common/cli_advice.h"
+#include "input/size.h"
+
+#define PLACES "/v1/backup-places"
+
+enum { TARGET_TEXT = 128, LIMIT_MIN = 1024 * 1024 };
+
+static bool is_chosen(const json_t *place, const char *only)
+{
+    return only[0] == '\0' || strcmp(only, cli_text(place, "location")) == 0;
+}
+
+static int refuse(struct cli *cli, enum ppn_error error, const char *text)
+{
+    struct ppn_failure failure;
+
+    (void)ppn_fail_with(&failure, error, PPN_NEXT(LIST_BACKUPS), "%s; see {next}", text);
+    return cli_admin_failed(cli, error, &failure);
+}
+
+/* Returns a new array of the chosen destinations. If it is empty, *code is set. */
+static json_t *chosen_places(struct cli *cli, const char *only, int *code)
+{
+    json_auto_t *answer = cli_call(cli, API_GET, PLACES, NULL, NULL, code);
+    json_t *all = json_object_get(answer, "places"), *chosen = json_array();
+
+    for (size_t i = 0; i < json_array_size(all); i++)
+        if (is_chosen(json_array_get(all, i), only))
+            (void)json_array_append(chosen, json_array_get(all, i));
+
+    if (*code == CLI_OK && json_array_size(chosen) == 0)
+        *code = refuse(cli, PPN_ERROR_NOT_FOUND, "the pool has no backup destination");
+    return chosen;
+}
+
+static const char *target_of(const json_t *place, const char *action, const char *vm,
+                             char target[static TARGET_TEXT])
+{
+    (void)snprintf(target, TARGET_TEXT, PLACES "/%.16s/%s%.36s", cli_text(place, "key"), action,
+                   vm);
+    return target;
+}
+
+/* ---- showing ---- */
+
+static void print_verification(const struct cli *cli, const json_t *state)
+{
+    int64_t verified_ms = cli_number(state, "verified_unix_ms", 0);
+    int64_t limit = cli_number(state, "limit_bytes", -1);
+    long long weeks = cli_number(state, "rotation_weeks", 0);
+    char when[CLI_TEXT_MAX], size[CLI_TEXT_MAX], total[CLI_TEXT_MAX];
+
+    cli_when_text(verified_ms, when);
+    cli_size_text((uint64_t)cli_number(state, "read_bytes", 0), size);
+    cli_size_text((uint64_t)cli_number(state, "total_bytes", 0), total);
+    if (verified_ms != 0)
+        cli_fact(cli, "verified", CLI_PLAIN, "%s, %s of %s", when, size, total);
+    else
+        cli_fact(cli, "verified", CLI_PLAIN, "not yet");
+
+    cli_size_text((uint64_t)(limit > 0 ? limit : 0), size);
+    if (limit == 0)
+        cli_fact(cli, "limit", CLI_YELLOW, "weekly verification is off");
+    else if (limit > 0)
+        cli_fact(cli, "limit", CLI_PLAIN, "%s a week", size);
+    if (weeks > 1)
+        cli_fact(cli, "rotation", CLI_PLAIN, "everything is read in %lld weeks", weeks);
+
+    long long affected =
+        cli_number(state, "damaged_backups", 0) + cli_number(state, "lost_backups", 0);
+    cli_when_text(cli_number(state, "damage_unix_ms", 0), when);
+    if (cli_number(state, "damage_unix_ms", 0) != 0)
+        cli_fact(cli, "damage", affected > 0 ? CLI_RED : CLI_PLAIN,
+                 "last found %s; files repaired: %lld, backups affected: %lld", when,
+                 (long long)cli_number(state, "repaired_files", 0), affected);
+    if (cli_text(state, "note")[0] != '\0')
+        cli_fact(cli, "problem", CLI_RED, "%s", cli_text(state, "note"));
+}
+
+void cli_verify_print(const struct cli *cli, const json_t *places, const char *only)
+{
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        const json_t *place = json_array_get(places, i);
+        const json_t *deletions = json_object_get(place, "deletions");
+        if (!is_chosen(place, only) || deletions == NULL)
+            continue;
+
+        (void)putchar('\n');
+        cli_fact(cli, "place", CLI_PLAIN, "%s", cli_text(place, "location"));
+        print_verification(cli, json_object_get(place, "verification"));
+
+        for (size_t k = 0; k < json_array_size(deletions); k++) {
+            char due[CLI_TEXT_MAX];
+            cli_when_text(cli_number(json_array_get(deletions, k), "due_unix_ms", 0), due);
+            cli_fact(cli, "deleting", CLI_YELLOW, "all backups of %s, from %s",
+                     cli_text(json_array_get(deletions, k), "name"), due);
+        }
+    }
+}
+
+/* ---- verifying ---- */
+
+int cli_verify_run(struct cli *cli, const struct cli_task *task, const char *only, bool share)
+{
+    int code = CLI_OK;
+    json_auto_t *places = chosen_places(cli, only, &code);
+    char target[TARGET_TEXT];
+
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        int one =
+            cli_task_run(cli, task, target_of(json_array_get(places, i), "verify", "", target),
+                         json_pack("{s:b}", "share", share), NULL);
+        code = code != CLI_OK ? code : one;
+    }
+    return code;
+}
+
+/* Returns NULL if the text is not a limit. */
+static json_t *limit_body(const char *limit)
+{
+    struct ppn_failure ignored;
+    uint64_t bytes = 0;
+
+    if (strcmp(limit, "default") == 0)
+        return json_object();
+    if (strcmp(limit, "unlimited") == 0)
+        return json_pack("{s:n}", "limit_bytes");
+    if (strcmp(limit, "off") != 0 &&
+        (input_size(limit, &bytes, &ignored) != PPN_OK || bytes < LIMIT_MIN || bytes > INT64_MAX))
+        return NULL;
+    return json_pack("{s:I}", "limit_bytes", (json_int_t)bytes);
+}
+
+int cli_verify_set_limit(struct cli *cli, const char *only, const char *limit)
+{
+    json_auto_t *body = limit_body(limit);
+    char target[TARGET_TEXT];
+    int code = CLI_OK;
+    if (body == NULL)
+        return cli_usage(cli, "--verify-limit takes a size of at least 1M, such as 5G, or one of "
+                              "unlimited, off and default");
+
+    json_auto_t *places = chosen_places(cli, only, &code);
+    if (json_array_size(places) > 1)
+        return cli_usage(cli, "each destination has its own limit; choose one with --from");
+    if (code == CLI_OK)
+        code = cli_simple(cli, API_POST,
+                          target_of(json_array_get(places, 0), "verify-limit", "", target),
+                          json_incref(body), NULL);
+
+    json_auto_t *changed = code == CLI_OK && !cli->json ? chosen_places(cli, only, &code) : NULL;
+    cli_verify_print(cli, changed, only);
+    return code;
+}
+
+/* ---- deleting ---- */
+
+static bool is_of(const json_t *item, const char *vm)
+{
+    return strcmp(cli_text(item, "name"), vm) == 0 || strcmp(cli_text(item, "vm"), vm) == 0;
+}
+
+/* Adds "backups" to each destination. */
+static int list_all(struct cli *cli, const json_t *places)
+{
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        json_t *place = json_array_get(places, i);
+        struct api_client_failure failure;
+        char *text = NULL;
+        if (cli_repository_list(cli, cli_text(place, "location"), &text, &failure) != PPN_OK)
+            return cli_failed(cli, &failure);
+
+        (void)json_object_update_new(place, json_loads(text, 0, NULL));
+        free(text);
+    }
+    return CLI_OK;
+}
+
+/* Finds the one removed VM that `vm` stands for. Names are reused, so there may be several. */
+static int find_removed(struct cli *cli, const json_t *places, const char *vm, const char **id)
+{
+    int code = CLI_OK;
+    json_auto_t *pool = cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code);
+    bool exists = false;
+
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(places); i++) {
+        const json_t *backups = json_object_get(json_array_get(places, i), "backups");
+        for (size_t k = 0; k < json_array_size(backups); k++) {
+            const char *found = cli_text(json_array_get(backups, k), "vm");
+            if (!is_of(json_array_get(backups, k), vm))
+                continue;
+
+            if (ppn_json_item(json_object_get(pool, "vms"), "id", found) != NULL)
+                exists = true;
+            else if (**id == '\0' || strcmp(*id, found) == 0)
+                *id = found;
+            else
+                return cli_usage(
+                    cli, "several removed VMs had this name; give an ID, such as %.36s or %.36s",
+                    *id, found);
+        }
+    }
+
+    if (code != CLI_OK || **id != '\0')
+        return code;
+    return exists ? refuse(cli, PPN_ERROR_CONFLICT,
+                           "this VM is still in the pool, and only the backups of a removed VM can "
+                           "be deleted")
+                  : refuse(cli, PPN_ERROR_NOT_FOUND, "there are no backups of this VM");
+}
+
+int cli_backups_delete(struct cli *cli, const char *only, const char *vm, bool yes)
+{
+    int code = CLI_OK;
+    json_auto_t *places = chosen_places(cli, only, &code);
+    char target[TARGET_TEXT];
+    const char *id = "";
+
+    if (code == CLI_OK)
+        code = list_all(cli, places);
+    if (code == CLI_OK)
+        code = find_removed(cli, places, vm, &id);
+    if (code == CLI_OK)
+        code = cli_confirm(cli, yes,
+                           "Delete all backups of the removed VM %.64s from %s in seven days?", vm,
+                           only[0] != '\0' ? only : "every destination");
+
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(places); i++) {
+        const json_t *place = json_array_get(places, i);
+        if (ppn_json_item(json_object_get(place, "backups"), "vm", id) != NULL)
+            code =
+                cli_simple(cli, API_POST, target_of(place, "deletions/", id, target), NULL, NULL);
+    }
+
+    if (code == CLI_OK && !cli->json)
+        cli_advise(cli, stdout, PPN_NEXT(CANCEL_BACKUP_DELETION, vm),
+                   "The backups will be deleted after seven days. To keep them: {next}");
+    return code;
+}
+
+int cli_backups_keep(struct cli *cli, const char *only, const char *vm)
+{
+    int code = CLI_OK;
+    json_auto_t *places = chosen_places(cli, only, &code);
+    char target[TARGET_TEXT];
+    bool found = false;
+
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        const json_t *place = json_array_get(places, i);
+        const json_t *deletions = json_object_get(place, "deletions");
+        for (size_t k = 0; code == CLI_OK && k < json_array_size(deletions); k++) {
+            const json_t *deletion = json_array_get(deletions, k);
+            if (!is_of(deletion, vm))
+                continue;
+
+            found = true;
+            code = cli_simple(cli, API_DELETE,
+                              target_of(place, "deletions/", cli_text(deletion, "vm"), target),
+                              NULL, NULL);
+        }
+    }
+
+    if (code == CLI_OK && !found)
+        return refuse(cli, PPN_ERROR_NOT_FOUND, "no deletion of this VM's backups is pending");
+    if (code == CLI_OK && !cli->json)
+        (void)puts("The deletion is cancelled, and the backups are kept.");
+    return code;
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: ISC
+#include "problem/core/judge_destination.h"
+
+void problem_judge_destination(struct problem_list *list, const struct problem_subject *pool,
+                               const struct problem_destination *destination)
+{
+    const char *location = destination->location;
+    const char *affected = PROBLEM_NUMBER(destination->affected_backups);
+    uint64_t level = (uint64_t)destination->found_unix_ms;
+
+    if (destination->obstacle[0] != '\0')
+        PROBLEM_ADD(list, BACKUP_UNREPAIRED, pool, location, affected, destination->obstacle)
+            ->level = level;
+    else if (destination->vm[0] != '\0')
+        PROBLEM_ADD(list, BACKUP_DAMAGED, pool, location, affected, destination->vm)->level = level;
+    else if (destination->recent && destination->affected_backups > 0)
+        PROBLEM_ADD(list, OLD_BACKUPS_DAMAGED, pool, location, affected)->level = level;
+    else if (destination->recent)
+        PROBLEM_ADD(list, BACKUP_REPAIRED, pool, location,
+                    PROBLEM_NUMBER(destination->repaired_files))
+            ->level = level;
+
+    if (destination->failure[0] != '\0')
+        PROBLEM_ADD(list, VERIFY_FAILED, pool, location, destination->failure);
+}
+
+void problem_judge_deletion(struct problem_list *list, const struct problem_subject *pool,
+                            const struct problem_deletion *deletion)
+{
+    const char *left = deletion->left_ms > 0 ? PROBLEM_SPAN(deletion->left_ms) : "";
+
+    PROBLEM_ADD(list, BACKUP_DELETION, pool, deletion->location, deletion->vm, left)->level =
+        (uint64_t)deletion->asked_unix_ms;
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Judges a backup destination, by the results of its verification and its pending deletions. */
+
+#include "problem/core/list.h"
+
+/* No text is NULL. */
+struct problem_destination {
+    const char *location;
+    int64_t found_unix_ms; /* the latest damage */
+    bool recent;           /* that damage is still news */
+    uint64_t repaired_files, affected_backups;
+    const char *vm;       /* a VM whose latest backup there is damaged, or "" */
+    const char *failure;  /* why the verification failed, or "" */
+    const char *obstacle; /* why the repair failed, or "" */
+};
+
+void problem_judge_destination(struct problem_list *list, const struct problem_subject *pool,
+                               const struct problem_destination *destination);
+
+struct problem_deletion {
+    const char *location, *vm;
+    int64_t asked_unix_ms, left_ms;
+};
+
+void problem_judge_deletion(struct problem_list *list, const struct problem_subject *pool,
+                            const struct problem_deletion *deletion);

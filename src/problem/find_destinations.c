@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: ISC
+#include <sodium.h>
+
+#include "backup/deletion.h"
+#include "backup/verify.h"
+#include "problem/core/judge_destination.h"
+#include "problem/parts.h"
+
+static void judge(const struct node_backups *backups, const struct problem_pool *pool,
+                  const char *location, struct problem_list *list)
+{
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    struct backup_deletion deletion;
+
+    restic_repository_key(location, key);
+    struct verify_status status = node_verify_status(backups, key);
+    struct problem_destination facts = {.location = location,
+                                        .found_unix_ms = status.found_ms,
+                                        .recent = status.recent,
+                                        .repaired_files = status.damaged_files,
+                                        .affected_backups =
+                                            status.damaged_backups + status.lost_backups,
+                                        .vm = status.vm,
+                                        .failure = status.note,
+                                        .obstacle = status.obstacle};
+    problem_judge_destination(list, &pool->subject, &facts);
+
+    for (uint32_t cursor = 0; node_deletion_next(backups, key, &cursor, &deletion);)
+        problem_judge_deletion(list, &pool->subject,
+                               &(struct problem_deletion){location, deletion.name,
+                                                          deletion.asked_ms,
+                                                          deletion.due_ms - pool->now_unix_ms});
+}
+
+void node_problems_find_in_destinations(const struct node_flows *flows,
+                                        const struct problem_pool *pool, struct problem_list *list)
+{
+    struct restic_repository repo;
+    if (flows->schedule == NULL)
+        return;
+
+    for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);)
+        judge(flows->backups, pool, repo.location.text, list);
+    sodium_memzero(&repo, sizeof(repo));
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: ISC
+#include "problem/core/conditions.h"
+#include "problem/core/judge_destination.h"
+#include "raised.h"
+
+static const struct problem_subject pool = {.name = "office"};
+static struct problem_destination facts = {
+    .location = "attic:/media/usb", .vm = "", .failure = "", .obstacle = ""};
+
+static void judge(void)
+{
+    forget_problems();
+    problem_judge_destination(&list, &pool, &facts);
+}
+
+Test(destination, damage_is_reported_for_a_week_or_while_a_vm_is_at_risk, .fini = forget_problems)
+{
+    facts.recent = true;
+    judge();
+    (void)RAISED("backup-repaired");
+
+    facts.affected_backups = 3;
+    judge();
+    cr_expect_eq(RAISED("backup-damaged")->row, PROBLEM_OLD_BACKUPS_DAMAGED);
+
+    facts.recent = false;
+    judge();
+    cr_expect_eq(list.count, 0);
+
+    facts.vm = "web";
+    judge();
+    cr_expect_eq(RAISED("backup-damaged")->row, PROBLEM_BACKUP_DAMAGED);
+
+    facts.obstacle = facts.failure = "read-only";
+    judge();
+    cr_expect_eq(RAISED("backup-damaged")->row, PROBLEM_BACKUP_UNREPAIRED);
+    (void)RAISED("backup-unverified");
+}
+
+Test(destination, the_alert_names_the_latest_deletion, .fini = forget_problems)
+{
+    struct alert_condition conditions[3];
+
+    problem_judge_deletion(&list, &pool, &(struct problem_deletion){"a", "old", 1, 0});
+    problem_judge_deletion(&list, &pool, &(struct problem_deletion){"a", "new", 2, 5000});
+    problem_judge_deletion(&list, &pool, &(struct problem_deletion){"b", "new", 2, 5000});
+
+    (void)RAISED("backup-deletion");
+    cr_assert_eq(problem_conditions(&list, true, PPN_READER_SHELL, conditions, 3), 1);
+    cr_expect_str_eq(conditions->name, "new");
+}

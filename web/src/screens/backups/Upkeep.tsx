@@ -1,0 +1,165 @@
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import { bytes, count, dateTime } from "../../lib/format";
+import { useGet, useNow } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, toast } from "../../ui";
+import { useTask } from "../shared/hooks";
+import { Opens } from "../shared/Opens";
+import type { Place } from "./plan";
+import type { Backup } from "./Restore";
+import { limitBody, limitChoice, limitOptions, summary, verdict, type Verification } from "./verification";
+
+interface Props {
+  place: Place;
+  state: Verification;
+  onChange: () => void;
+}
+
+type DialogProps = Props & { onClose: () => void };
+
+const useBackups = (place: Place) => useGet<{ backups: Backup[] }>(path`/v1/backups?place=${place.key}`, []);
+
+function Verify({ place, state, onChange, onClose }: DialogProps) {
+  const [share, setShare] = useState(false);
+  const { task, run } = useTask();
+  const verify = async () => {
+    const { result } = await run(path`/v1/backup-places/${place.key}/verify`, { share }).finally(onChange);
+    if (typeof result?.message === "string") toast(result.message);
+  };
+
+  return (
+    <FormDialog title="Verify backups" action="Verify" onClose={onClose} onSubmit={verify}>
+      <p>
+        PPN reads back everything in {place.location}
+        {state.total_bytes > 0 && ` (${bytes(state.total_bytes)})`} and repairs any damage. This can take hours, and continues if you close this dialog.
+      </p>
+      {state.limit_bytes !== 0 && (
+        <Checkbox label="Read only the next weekly share" hint="Choose this on a slow or metered connection." checked={share} onChange={setShare} />
+      )}
+      <TaskProgress task={task} />
+    </FormDialog>
+  );
+}
+
+function Limit({ place, state, onChange, onClose }: DialogProps) {
+  const [choice, setChoice] = useState(limitChoice(state));
+  const save = () => request("POST", path`/v1/backup-places/${place.key}/verify-limit`, limitBody(choice)).then(onChange);
+
+  return (
+    <FormDialog title="Limit verification" action="Save" onClose={onClose} onSubmit={save}>
+      <p>Every week, PPN reads back a quarter of {place.location}. A lower limit uses less data, but damage is found later.</p>
+      <Select label="Weekly limit" hint="The default is 20 GiB for SSH and S3 servers, and unlimited for disks and shares." value={choice} options={limitOptions(state)} onChange={setChoice} />
+    </FormDialog>
+  );
+}
+
+function Damaged({ place, onClose }: DialogProps) {
+  const { data, error } = useBackups(place);
+
+  return (
+    <Dialog title="Damaged backups" onClose={onClose}>
+      <p>These backups have lost data. To use one anyway, select “Restore what is readable” when you restore it.</p>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading text="Loading backups" />}
+      <ul>
+        {data?.backups.filter(({ damaged }) => damaged).map((backup) => (
+          <li key={backup.id}>
+            {backup.name}, {dateTime(backup.time_unix_ms)}: up to {bytes(backup.lost_bytes ?? 0)} lost
+          </li>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}
+
+function Delete({ place, onChange, onClose }: DialogProps) {
+  const { vms } = usePool();
+  const { data, error } = useBackups(place);
+  const [chosen, setChosen] = useState("");
+
+  const all = data?.backups ?? [];
+  const excluded = new Set([...vms.map(({ id }) => id), ...(place.deletions ?? []).map(({ vm }) => vm)]);
+  const latest = [...new Map(all.map((backup) => [backup.vm, backup])).values()].filter(({ vm }) => !excluded.has(vm));
+  const options = latest.map(({ vm, name, time_unix_ms: time }): [string, string] => [
+    vm,
+    `${name} (${count(all.filter((backup) => backup.vm === vm).length, "backup")}, latest ${dateTime(time)})`,
+  ]);
+  const ask = () => request("POST", path`/v1/backup-places/${place.key}/deletions/${chosen}`).then(onChange);
+
+  return (
+    <FormDialog title="Delete the backups of a removed VM" action="Delete in seven days" danger disabled={chosen === ""} onClose={onClose} onSubmit={ask}>
+      <p>PPN waits seven days, and then permanently deletes all of the VM’s backups from {place.location}. You can cancel until then.</p>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading text="Loading backups" />}
+      {data && options.length === 0 && <Note>There are no backups of removed VMs to delete.</Note>}
+      {options.length > 0 && <Select label="Removed VM" value={chosen} options={[["", "Choose a VM"], ...options]} onChange={setChosen} />}
+    </FormDialog>
+  );
+}
+
+function Actions(props: Props) {
+  const { operate, own } = useMay();
+  const opener = (text: string, Content: typeof Verify) => (
+    <Opens small label={`${text}: ${props.place.location}`} dialog={(close) => <Content {...props} onClose={close} />}>
+      {text}
+    </Opens>
+  );
+
+  return (
+    <div class="row">
+      {props.state.damaged_backups > 0 && opener("Show damaged backups", Damaged)}
+      {operate && opener("Verify", Verify)}
+      {operate && opener("Set limit", Limit)}
+      {own && opener("Delete backups", Delete)}
+    </div>
+  );
+}
+
+function Destination(props: Props) {
+  const { place, state, onChange } = props;
+  const { operate } = useMay();
+  const now = useNow();
+  const keep = (vm: string) => request("DELETE", path`/v1/backup-places/${place.key}/deletions/${vm}`).then(onChange);
+
+  return (
+    <>
+      <li>
+        <div>
+          <strong>{place.location}</strong>
+          <span class="hint">
+            <Badge {...verdict(state)} /> {summary(state, now)}
+          </span>
+          {state.note !== "" && <Note tone="warn">{state.note}</Note>}
+        </div>
+        <Actions {...props} />
+      </li>
+      {place.deletions?.map(({ vm, name, due_unix_ms: due }) => (
+        <li key={vm}>
+          <Note tone="warn">
+            All backups of {name} in this destination will be deleted after {dateTime(due)}.
+          </Note>
+          {operate && (
+            <Button small label={`Keep backups of ${name}`} onClick={() => keep(vm)}>
+              Keep backups
+            </Button>
+          )}
+        </li>
+      ))}
+    </>
+  );
+}
+
+/** An older node reports no verification, and then there is no card. */
+export function Upkeep({ places, onChange }: { places: Place[]; onChange: () => void }) {
+  if (!places.some(({ verification }) => verification)) return null;
+
+  return (
+    <Card title="Verification and clean-up">
+      <ul class="rows">
+        {places.map((place) => place.verification && <Destination key={place.key} place={place} state={place.verification} onChange={onChange} />)}
+      </ul>
+    </Card>
+  );
+}
