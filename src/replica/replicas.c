@@ -170,6 +170,17 @@ bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn
     return true;
 }
 
+bool node_replicas_any_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                              struct ppn_node_id *holder)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed == NULL)
+        return false;
+
+    *holder = ppn_node_id_is_zero(&feed->core.good) ? feed->core.holder : feed->core.good;
+    return !ppn_node_id_is_zero(holder);
+}
+
 bool node_replicas_has_snapshot(const struct node_replicas *replicas,
                                 const struct ppn_request_id *vm,
                                 const struct ppn_request_id *snapshot)

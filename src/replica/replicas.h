@@ -75,7 +75,10 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
 /* Finds the member that has the newest whole replica. Returns false if none has one. */
 bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                           struct ppn_node_id *holder);
-/* Whether that member has last reported this snapshot as whole. */
+/* Likewise, but without such a member it finds the one whose replica is damaged or unfinished. */
+bool node_replicas_any_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                              struct ppn_node_id *holder);
+/* Whether the holder has last reported this snapshot as whole. */
 bool node_replicas_has_snapshot(const struct node_replicas *replicas,
                                 const struct ppn_request_id *vm,
                                 const struct ppn_request_id *snapshot);

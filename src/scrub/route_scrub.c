@@ -247,8 +247,8 @@ static void on_replica(void *context, json_t *answer, const struct ppn_failure *
     struct scrub *scrub = context;
 
     if (!answer || failure) {
-        node_task_note(scrub->task, "The replica was not scrubbed: its machine %s.",
-                       failure ? "refused" : "did not respond");
+        node_task_note(scrub->task, "The replica was not scrubbed: %s.",
+                       failure && failure->code == PPN_ERROR_NOT_FOUND ? "it is not complete yet" : "its machine did not respond");
         finish(scrub);
     } else if (json_is_true(json_object_get(answer, "damaged"))) {
         await_resync(scrub);

@@ -6,11 +6,32 @@
 #include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
+#include "cli/vm/cli_scrub.h"
+#include "os/os_clock.h"
 
 enum { TARGET_MAX = 512 };
 
 static struct cli_task task;
 static bool accept_damage, list;
+
+void cli_scrub_show(const struct cli *cli, const json_t *vm)
+{
+    int64_t scrubbed_ms = cli_number(vm, "scrubbed_unix_ms", 0), now_ms = os_clock_wall().unix_ms;
+    uint64_t damaged_kib = (ppn_json_count(vm, "damage_pending_bytes") >> 10) +
+                           (ppn_json_count(vm, "damage_lost_bytes") >> 10) +
+                           (ppn_json_count(vm, "damage_undecided_bytes") >> 10);
+    char age[CLI_TEXT_MAX];
+
+    cli_age_text(now_ms > scrubbed_ms ? now_ms - scrubbed_ms : 0, age);
+    if (cli_flag(vm, "scrubbing"))
+        cli_fact(cli, "scrub", CLI_PLAIN, "in progress");
+    else if (scrubbed_ms > 0)
+        cli_fact(cli, "scrub", CLI_PLAIN, "finished %s ago", age);
+
+    if (damaged_kib > 0)
+        cli_fact(cli, "damage", CLI_RED, "%" PRIu64 " KiB; see ppn scrub %s --list", damaged_kib,
+                 cli_text(vm, "name"));
+}
 
 static int list_damage(struct cli *cli, const char *vm)
 {

@@ -11,6 +11,7 @@
 #include "cli/sign/cli_admin.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_protect.h"
+#include "cli/vm/cli_scrub.h"
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/cli_usb_devices.h"
 #include "cli/vm/cmd_notes.h"
@@ -273,6 +274,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     cli_fields_show(cli, vm);
     cli_usb_devices_show(cli, vm);
     cli_protect_show(cli, vm);
+    cli_scrub_show(cli, vm);
     cli_fact(cli, "age", CLI_PLAIN, "%s", age);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (strcmp(texts[i][1], "ipv6") == 0 && cli_flag(vm, "no_cloud_init"))

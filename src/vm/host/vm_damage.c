@@ -14,7 +14,8 @@
 #define FILE_OLD  "damage.old.json"
 
 #define FIELD(member, type)                                                                        \
-    PPN_FIELD(struct vm_damage, member, #member, type), .flags = PPN_FIELD_STORED | PPN_FIELD_EMPTY
+    PPN_FIELD(struct vm_damage, member, #member, type), \
+ .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_EMPTY
 
 enum { RETRY_S = 10 };
 

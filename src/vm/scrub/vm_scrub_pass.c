@@ -80,6 +80,7 @@ static void save_position(struct vm_script *script)
     job->save_at = ppn_after(os_now(script->loop), ppn_seconds(SAVE_S));
     damage->scrub_block = job->pass->block;
     damage->scrub_snapshot = job->pass->snapshot;
+    ppn_log(PPN_LOG_INFO, "scrub-position", "vm=%s block=%" PRIu32, vm_record_of(script)->config.name, job->pass->block);
     vm_damage_changed(vm_instance_of(script));
 }
 

@@ -382,6 +382,26 @@ Test(judge, a_diverged_disk_in_the_trash_raises_an_alert)
     cr_expect_not_null(strstr(condition.text, "ppn trash restore web --node attic --name"));
 }
 
+Test(judge, damage_is_reported_with_the_owners_options)
+{
+    struct ppn_damage_status *damage = &info.status.damage;
+
+    WITH(damage->scrub_overdue = true);
+    cr_expect(RAISED("scrub-overdue") && alert(ALERT_DAMAGE, true) == ALERT_GOOD);
+    WITH(damage->scrub_overdue = false, SET(damage->snapshot, "monday"));
+    cr_expect(RAISED("snapshot-damaged") && alert(ALERT_DAMAGE, true) == ALERT_BAD);
+
+    WITH(damage->pending_bytes = 65536);
+    cr_expect_eq(RAISED("disk-damaged")->advice.other.action, PPN_ACTION_NONE);
+    WITH(damage->undecided_bytes = 65536);
+    cr_expect(alert(ALERT_DAMAGE, true) == ALERT_BAD && strstr(condition.text, "cannot tell"));
+
+    WITH(damage->lost_bytes = 65536, protection->replica_state = PPN_REPLICA_CURRENT);
+    cr_expect_eq(RAISED("disk-damaged")->advice.next.action, PPN_ACTION_START_FROM_REPLICA);
+    WITH(protection->replica_state = PPN_REPLICA_FIRST);
+    cr_expect_eq(RAISED("disk-damaged")->advice.next.action, PPN_ACTION_RESTORE);
+}
+
 Test(judge, a_usb_device_that_the_guest_lacks)
 {
     WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));

@@ -1,0 +1,1 @@
+ppn_fuzz(scrub SOURCES scrub.c LINK ppn_scrub)

@@ -1,0 +1,1 @@
+ppn_test(unit_scrub SOURCES rules_test.c formats_test.c LINK ppn_scrub)
