@@ -25,7 +25,13 @@ export function StartAnyway({ vm, onClose }: VmDialog) {
   };
 
   return (
-    <FormDialog title={`Start ${vm.name} from its corrupt disk?`} action="Accept the damage and start" danger onClose={onClose} onSubmit={start}>
+    <FormDialog
+      title={`Start ${vm.name} from its corrupt disk?`}
+      action="Accept the damage and start"
+      danger
+      onClose={onClose}
+      onSubmit={start}
+    >
       <p>PPN repairs the disk as far as it can, and permanently discards the parts that it cannot repair. This may be most of the data.</p>
       {hasCopy(vm) && <Note tone="warn">The replica will be updated from this disk. Starting from the replica is usually safer.</Note>}
       <TaskProgress task={task} />
