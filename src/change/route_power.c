@@ -86,11 +86,13 @@ static void run_remove(const struct node_call *call)
     /* A removal deletes the replica, and the trash would keep only the corrupt disk. */
     const struct ppn_vm_status *status = &call->vm.info.status;
     enum ppn_replica_state replica = status->protection.replica_state;
-    if (status->damage.metadata && (replica == PPN_REPLICA_CURRENT || replica == PPN_REPLICA_BEHIND)) {
-        api_reply_with(call->request, PPN_ERROR_CONFLICT,
-                       PPN_NEXT(START_FROM_REPLICA, call->flows->pool->name, call->vm.info.config.name),
-                       "the VM's disk is corrupt, so removing it would delete its only intact copy. "
-                       "First recover it with {next}, or turn off its replica");
+    if (status->damage.metadata &&
+        (replica == PPN_REPLICA_CURRENT || replica == PPN_REPLICA_BEHIND)) {
+        api_reply_with(
+            call->request, PPN_ERROR_CONFLICT,
+            PPN_NEXT(START_FROM_REPLICA, call->flows->pool->name, call->vm.info.config.name),
+            "the VM's disk is corrupt, so removing it would delete its only intact copy. "
+            "First recover it with {next}, or turn off its replica");
         return;
     }
     node_serve_outcome(call->flows, call->request, &call->vm,

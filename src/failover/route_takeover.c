@@ -291,9 +291,10 @@ static void plan_when_heard(struct asking *asking)
     if (asking->survey != NULL || asking->probe != NULL)
         return;
     const struct ppn_node_id *machine = &asking->params.dead;
-    asking->params.alive = node_member_was(asking->flows->pool, &asking->flows->pool->identity.id, machine) ||
-                           (asking->heard.life == NODE_LIFE_DAEMON &&
-                            node_takeover_has_damaged(asking->flows, machine));
+    asking->params.alive =
+        node_member_was(asking->flows->pool, &asking->flows->pool->identity.id, machine) ||
+        (asking->heard.life == NODE_LIFE_DAEMON &&
+         node_takeover_has_damaged(asking->flows, machine));
     if ((asking->params.alive || node_life_check(asking->heard.life, asking->dead_name,
                                                  asking->heard.witness, &failure) == PPN_OK) &&
         node_takeover_plan(asking->flows, &asking->params, &asking->heard, &asking->rows,

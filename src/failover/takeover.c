@@ -440,7 +440,8 @@ static void own(void *work)
     }
     if (takeover->order.damaged) {
         takeover->fence = (struct node_fence_request){.done = on_fenced, .context = takeover};
-        if (!node_fence_ask(&takeover->fence, takeover->flows, &takeover->order.dead, vm_of(takeover)))
+        if (!node_fence_ask(&takeover->fence, takeover->flows, &takeover->order.dead,
+                            vm_of(takeover)))
             fail(takeover, &no_memory);
         return;
     }
@@ -704,8 +705,8 @@ enum ppn_error node_takeover_start(struct node_takeovers *takeovers,
     return error;
 }
 
-enum ppn_error node_takeover_fence(struct node_takeovers *takeovers, const struct ppn_request_id *vm,
-                                   struct ppn_failure *failure)
+enum ppn_error node_takeover_fence(struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm, struct ppn_failure *failure)
 {
     return node_fence_set(&takeovers->fences, takeovers->flows, vm, failure);
 }

@@ -59,7 +59,8 @@ enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
 const char *node_takeover_replay_failure(const struct node_takeovers *takeovers,
                                          const struct ppn_request_id *vm);
 /* Fences a VM of this node; see node_fence_set. */
-enum ppn_error node_takeover_fence(struct node_takeovers *takeovers, const struct ppn_request_id *vm,
+enum ppn_error node_takeover_fence(struct node_takeovers *takeovers,
+                                   const struct ppn_request_id *vm,
                                    struct ppn_failure *failure) PPN_CHECK;
 /* Returns a new id for a takeover task. */
 struct ppn_request_id node_takeover_new_id(void);

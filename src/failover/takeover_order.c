@@ -19,9 +19,10 @@ json_t *node_takeover_order_json(const struct node_takeover_order *order)
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_vm_grant_encode(&order->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
-    return json_pack("{s:o, s:o, s:b, s:b}", "grant", ppn_json_hex(bytes, ppn_written(&writer).size),
-                     "dead", ppn_json_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start,
-                     "damaged", order->damaged);
+    return json_pack("{s:o, s:o, s:b, s:b}", "grant",
+                     ppn_json_hex(bytes, ppn_written(&writer).size), "dead",
+                     ppn_json_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start, "damaged",
+                     order->damaged);
 }
 
 bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order)

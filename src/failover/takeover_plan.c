@@ -586,9 +586,11 @@ static enum ppn_error check_requested(const struct planning *planning, const jso
             found = names(word, ppn_json_text(json_array_get(rows, k), "id"),
                           ppn_json_text(json_array_get(rows, k), "name"), &node);
         if (!found && planning->params->alive)
-            return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, planning->params->dead_name),
+            return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                                 PPN_NEXT(DRAIN, planning->params->dead_name),
                                  "%s is alive, so only its VMs with a damaged disk can fail over. "
-                                 "To move the others: {next}", planning->params->dead_name);
+                                 "To move the others: {next}",
+                                 planning->params->dead_name);
         if (!found)
             return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
                                  "%s has no VM %.*s, or it was taken over already; see {next}",

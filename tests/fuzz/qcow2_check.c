@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "fuzz.h"
 #include "image/check/qcow2_check.h"
 
 struct disk {
@@ -47,7 +48,6 @@ static void *get_memory(void *context, size_t size)
     return disk->memory;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct disk disk = {.bytes = malloc(size + 1), .size = size};

@@ -140,8 +140,8 @@ static int run_start(struct cli *cli)
 }
 
 CLI_COMMAND(cli_start, "start", "VM... [--accept-damage] [--yes]", "Starts stopped VMs",
-            .run = run_start, .options = start_options,
-            .arguments = {1, CLI_MANY, "/v1/vms|..."}, .examples = "ppn start web\n");
+            .run = run_start, .options = start_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
+            .examples = "ppn start web\n");
 
 static bool host_has_tasks(struct cli *cli, const char *name)
 {

@@ -150,12 +150,15 @@ static void judge_corruption(const struct trial *t)
     if (!t->status->damage.metadata)
         return;
 
+    struct problem *problem;
     if (has_copy(protection))
-        PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_COPY, &t->subject, node, protection->replica_node);
+        problem = PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_COPY, &t->subject, node,
+                              protection->replica_node);
     else if (protection->backup_unix_ms != 0)
-        PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_BACKUP, &t->subject, node);
+        problem = PROBLEM_ADD(t->list, DISK_CORRUPT_WITH_BACKUP, &t->subject, node);
     else
-        PROBLEM_ADD(t->list, DISK_CORRUPT, &t->subject, node);
+        problem = PROBLEM_ADD(t->list, DISK_CORRUPT, &t->subject, node);
+    problem->level = 3; /* above those of judge_damage.c, so that their alert is sent again */
 }
 
 static void judge_app(struct trial *t)
@@ -350,7 +353,8 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
 void problem_judge_trashed(struct problem_list *list, const struct problem_node *node,
                            const struct ppn_vm_info *info)
 {
-    struct problem_subject subject = problem_subject(&info->id, sizeof(info->id), info->config.name);
+    struct problem_subject subject =
+        problem_subject(&info->id, sizeof(info->id), info->config.name);
     if (info->status.protection.divergence == PPN_DIVERGENCE_CONFIRMED)
         PROBLEM_ADD(list, VM_DIVERGED, &subject, node->subject.name)->level =
             ppn_vm_epoch(&info->ownership);

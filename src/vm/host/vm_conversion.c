@@ -432,10 +432,10 @@ static void record_decision(struct vm_script *script)
 /* Does nothing if the record has the new key already, as it may after a crash. */
 static void make_new_files(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        vm_check_disk, verify_image, announce_stopping, stop_guest,          await_old_key,
-        begin_copy,    watch_copy,   announce_sealing,  encrypt_other_files, await_decision,
-        record_decision, NULL};
+    static vm_script_step *const steps[] = {vm_check_disk,  verify_image,     announce_stopping,
+                                            stop_guest,     await_old_key,    begin_copy,
+                                            watch_copy,     announce_sealing, encrypt_other_files,
+                                            await_decision, record_decision,  NULL};
     const struct vm_conversion *conversion = script->owner;
     if (!conversion->decided)
         vm_script_call(script, steps);

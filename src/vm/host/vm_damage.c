@@ -14,8 +14,8 @@
 #define FILE_OLD  "damage.old.json"
 
 #define FIELD(member, type)                                                                        \
-    PPN_FIELD(struct vm_damage, member, #member, type), \
- .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_EMPTY
+    PPN_FIELD(struct vm_damage, member, #member, type),                                            \
+        .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_EMPTY
 
 enum { RETRY_S = 10 };
 
@@ -219,14 +219,17 @@ const struct ppn_failure *vm_damage_failure(const struct vm_instance *instance,
     if (status->lost_bytes > 0)
         return ppn_advised(failure, PPN_ERROR_CORRUPT, advice,
                            "the disk is damaged in %s, and no verified copy exists; restore a "
-                           "backup, or continue with {next}", ranges);
+                           "backup, or continue with {next}",
+                           ranges);
     if (status->undecided_bytes > 0)
         return ppn_advised(failure, PPN_ERROR_CORRUPT, advice,
                            "the disk and its replica differ in %s, and PPN cannot tell which is "
-                           "right; nothing was changed. Keep the disk's data with {next}", ranges);
+                           "right; nothing was changed. Keep the disk's data with {next}",
+                           ranges);
     if (status->pending_bytes > 0)
-        return ppn_advised(failure, PPN_ERROR_CORRUPT, PPN_CAUSE(DISK_DAMAGED),
-                           "the disk is damaged in %s, and is waiting for a repair from its replica", ranges);
+        return ppn_advised(
+            failure, PPN_ERROR_CORRUPT, PPN_CAUSE(DISK_DAMAGED),
+            "the disk is damaged in %s, and is waiting for a repair from its replica", ranges);
     return NULL;
 }
 

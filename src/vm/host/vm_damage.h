@@ -18,23 +18,23 @@ struct vm_instance;
 enum { VM_DAMAGE_VERSION = 1, VM_DAMAGE_FILE_MAX = 64 * 1024 };
 
 struct vm_damage {
-    bool metadata; /* the qcow2 header or tables are corrupt */
+    bool metadata;       /* the qcow2 header or tables are corrupt */
     bool inner_accepted; /* the owner accepted invalid tables inside the LUKS volume (vm_check.h) */
     struct scrub_ranges ranges;
-    bool search; /* a read has failed at an unknown place */
-    uint32_t failed_reads;       /* those of the running QEMU that have been noticed */
-    int64_t failed_read_unix_ms; /* of the last one that began a search */
+    bool search;                     /* a read has failed at an unknown place */
+    uint32_t failed_reads;           /* those of the running QEMU that have been noticed */
+    int64_t failed_read_unix_ms;     /* of the last one that began a search */
     char snapshot[PPN_NAME_MAX + 1]; /* a damaged snapshot, or "" */
     struct ppn_request_id snapshot_id;
 
     uint32_t repairs; /* these three are as in struct ppn_damage_status */
     int64_t repaired_unix_ms, scrubbed_unix_ms;
 
-    int64_t started_unix_ms;             /* of an unfinished scrub, or 0 */
+    int64_t started_unix_ms;              /* of an unfinished scrub, or 0 */
     struct ppn_request_id scrub_snapshot; /* the snapshot that it is reading; zero: the disk */
-    uint32_t scrub_block;                /* where it continues */
-    bool lacks_checksums;                /* the source table was lost, so a scrub is due */
-    bool pausing;                        /* a repair may have paused the guest */
+    uint32_t scrub_block;                 /* where it continues */
+    bool lacks_checksums;                 /* the source table was lost, so a scrub is due */
+    bool pausing;                         /* a repair may have paused the guest */
 };
 
 /* Never NULL, and valid for as long as the instance. After a change, call vm_damage_changed. */

@@ -430,7 +430,8 @@ static void finish(void *context, const struct ppn_failure *failure)
     struct ppn_failure outcome = vm_snapshot_plan_outcome(&op->plan);
     const struct vm_snapshot *own = vm_snapshots_by_id(&op->plan.list, &op->plan.id);
     struct vm_snapshot made = own ? *own : (struct vm_snapshot){0};
-    struct vm_instance *restored = op->salvaged && !outcome.code ? vm_hold_instance(op->hold) : NULL;
+    struct vm_instance *restored =
+        op->salvaged && !outcome.code ? vm_hold_instance(op->hold) : NULL;
     if (restored) {
         vm_damage_of(restored)->inner_accepted = false;
         vm_unmark_corrupt(restored);

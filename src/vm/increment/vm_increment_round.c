@@ -427,8 +427,9 @@ static void begin_closing(struct vm_script *script)
 
 static void deliver(struct vm_script *script)
 {
-    static vm_script_step *const stream[] = {keep_points, vm_session_export, begin_closing,
-                                             vm_session_commit_table, vm_session_clean, NULL};
+    static vm_script_step *const stream[] = {keep_points,      vm_session_export,
+                                             begin_closing,    vm_session_commit_table,
+                                             vm_session_clean, NULL};
     static vm_script_step *const file[] = {await_job,    keep_points,      begin_closing,
                                            flush_target, vm_session_clean, take_target_back,
                                            NULL};
@@ -437,20 +438,13 @@ static void deliver(struct vm_script *script)
 
 static void take(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {read_size,
-                                            find_differences,
-                                            flush_inner_image,
-                                            decide,
-                                            claim_room,
-                                            open_table,
-                                            make_pack,
-                                            make_target,
-                                            open_target,
-                                            freeze,
-                                            start_job,
-                                            thaw,
-                                            deliver,
-                                            NULL};
+    static vm_script_step *const steps[] = {read_size,         find_differences,
+                                            flush_inner_image, decide,
+                                            claim_room,        open_table,
+                                            make_pack,         make_target,
+                                            open_target,       freeze,
+                                            start_job,         thaw,
+                                            deliver,           NULL};
     vm_script_call(script, steps);
 }
 
@@ -476,7 +470,8 @@ static void await_key(struct vm_script *script)
 {
     enum { KEY_PATIENCE_S = 10 };
     const struct vm *vm = &vm_instance_of(script)->vm;
-    struct ppn_instant limit = ppn_after(vm_session_of(script)->increment.taken, ppn_seconds(KEY_PATIENCE_S));
+    struct ppn_instant limit =
+        ppn_after(vm_session_of(script)->increment.taken, ppn_seconds(KEY_PATIENCE_S));
 
     if (vm->locked && vm->record.want_running && !ppn_due(limit, os_clock_boottime()))
         vm_script_wait(script, NULL);
@@ -503,10 +498,18 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
 {
     static vm_script_step *const round[] = {
         check_and_connect, note_time, vm_session_clean, take, vm_session_disconnect,
-        note_tidy,          NULL};
-    static vm_script_step *const visiting[] = {
-        vm_check_marked, vm_session_connect, keep_points, vm_session_clean, read_size, visit,
-        begin_closing, vm_session_clean, vm_session_disconnect, note_tidy, NULL};
+        note_tidy,         NULL};
+    static vm_script_step *const visiting[] = {vm_check_marked,
+                                               vm_session_connect,
+                                               keep_points,
+                                               vm_session_clean,
+                                               read_size,
+                                               visit,
+                                               begin_closing,
+                                               vm_session_clean,
+                                               vm_session_disconnect,
+                                               note_tidy,
+                                               NULL};
     static vm_script_step *const cleaning[] = {check_and_connect, vm_session_clean,
                                                vm_session_disconnect, note_tidy, NULL};
     static vm_script_step *const undo[] = {clean_running, vm_session_disconnect, note_tidy, NULL};

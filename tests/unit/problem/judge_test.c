@@ -219,6 +219,7 @@ Test(judge, a_corrupt_disk_advises_the_best_remaining_copy)
     cr_expect_eq(RAISED("disk-corrupt")->advice.next.action, PPN_ACTION_RESTORE);
     WITH(info.status.protection.backup_unix_ms = 0);
     cr_expect_eq(RAISED("disk-corrupt")->advice.next.action, PPN_ACTION_START_ANYWAY);
+    cr_expect_eq(alert(ALERT_DAMAGE, true), ALERT_BAD);
     WITH(info.status.damage.metadata = false);
     NOT_RAISED("disk-corrupt");
 }
