@@ -2376,7 +2376,7 @@ paths:
       summary: Returns the secrets for accessing a backup destination. No other route returns them
       responses:
         "200":
-          description: An object with "pool", "place", "password", "s3_key_id", "s3_secret", "s3_region" and "ca"
+          description: An object with "pool", "pool_id", "guest_range", "place", "password", "s3_key_id", "s3_secret", "s3_region" and "ca"
           content:
             application/json:
               schema: { type: object }
@@ -2422,6 +2422,56 @@ paths:
             application/json:
               schema: { type: object }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/pool-restores/preview:
+    post:
+      operationId: pool_restore_preview
+      x-from: local
+      summary: Lists what pool_restore would and would not restore, without changing anything
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PoolRestore' }
+      responses:
+        "200":
+          description: The plan, which contains no secrets
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, place, items]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  place: { type: string }
+                  settings:
+                    type: object
+                    description: The origin of the settings. Omitted if the destination has no verified settings from another pool
+                    properties:
+                      backup: { type: string, description: The ID of the backup that contains them }
+                      pool: { type: string }
+                      pool_id: { type: string, description: The recovery sheet shows its first 32 digits }
+                      guest_range: { type: string }
+                      phrase_verified: { type: boolean, description: The recovery phrase that was entered on this node belongs to that pool }
+                      writer: { type: string, description: The machine that signed them }
+                      time_unix_ms: { type: integer }
+                  items: { type: array, items: { $ref: '#/components/schemas/RestoreItem' } }
+        default: { $ref: '#/components/responses/Failure' }
+
+  /v1/pool-restores:
+    post:
+      operationId: pool_restore
+      x-from: local
+      summary: Starts a `restore-all` task, which restores the missing VMs and another pool's settings
+      description: |
+        The body also needs the task's `id`. The task attempts every ready item, and fails at the end if any of them
+        failed. In both cases, its result has the same fields as the preview, with each item's final state.
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PoolRestore' }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+
   /v1/restores:
     post:
       operationId: vm_restore
@@ -3960,6 +4010,31 @@ components:
               name: { type: string }
               operate: { type: boolean }
               problem: { type: string, description: Why the person's devices cannot currently reach the VM }
+    PoolRestore:
+      type: object
+      properties:
+        place: { type: string, description: The backup destination. Optional if the pool has only one }
+        until_unix_ms: { type: integer, description: Use the latest backups up to this time }
+        settings: { type: string, enum: [all, new-keys, none], default: none, description: "Which settings to restore. Use `new-keys` after a theft" }
+        settings_backup: { type: string, description: "The preview's `settings.backup`, which confirms the settings. If it is missing or outdated, a task that restores settings fails with `stale`" }
+        skip: { type: array, items: { type: string }, description: The IDs of the items to exclude }
+        vm_options: { type: object, description: "Fields of vm_restore that apply to every VM, such as `stopped`" }
+    RestoreItem:
+      type: object
+      required: [id, kind, name, title, state, text]
+      properties:
+        id: { type: string, description: "KIND or KIND:NAME, such as `vpn` or `device:phone`" }
+        kind: { type: string }
+        name: { type: string }
+        title: { type: string }
+        state: { type: string, enum: [ready, present, skipped, unavailable, done, failed] }
+        text: { type: string, description: "Details, or why the item is not restored" }
+        next: { $ref: '#/components/schemas/Step' }
+        setting: { type: boolean, description: "The item is restored only with `settings`" }
+        backup: { type: string, description: The ID of a VM's backup }
+        time_unix_ms: { type: integer, description: The time of that backup }
+        retired: { type: boolean, description: "The VM is not started, because it was removed or its backups ended long ago" }
+        task: { type: string, description: "The ID of the task that restored a VM, and of the new VM" }
     PersonChange:
       type: object
       properties:

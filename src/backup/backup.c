@@ -357,9 +357,19 @@ static void read_checksums(void *work)
                                  backup->paths[NODE_BACKUP_CHECKSUMS]));
 }
 
+/* Only the runner supplies the pool's settings, because the VM's machine may be rented. */
+static void add_settings(const struct node_backup *backup)
+{
+    json_t *manifest = json_object_get(backup->taken, "manifest");
+    (void)json_object_del(manifest, "settings");
+    (void)json_object_set_new(manifest, "settings",
+                              backup->backups->settings_record(backup->backups, backup->task));
+}
+
 static void store(void *work)
 {
     struct node_backup *backup = work;
+    add_settings(backup);
     memset(backup->made.id, '0', RESTIC_ID_TEXT - 1);
     run_restic(backup,
                json_pack("{s:s, s:o, s:O, s:b, s:b, s:s*, s:s*}", "verb", "store", "next",

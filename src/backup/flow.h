@@ -8,6 +8,7 @@
 #include "node/pool/flows.h"
 
 struct node_backup_outcome;
+struct node_task;
 
 struct node_backups {
     const struct node_flows *flows;
@@ -23,4 +24,6 @@ struct node_backups {
     struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);
     void *ended_context;
+    /* Set by backup/settings/collect.h. Returns a new settings record for a backup task, or NULL. */
+    struct json_t *(*settings_record)(const struct node_backups *backups, struct node_task *task);
 };

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/admission.h"
 #include "backup/backup.h"
 #include "backup/deletion.h"
 #include "backup/escrow.h"
@@ -13,6 +14,7 @@
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
+#include "node/pool/guest_range.h"
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
@@ -404,8 +406,14 @@ static void run_key(const struct node_call *call)
         api_reply_failure(call->request, &failure);
         return;
     }
+    const struct node_pool *pool = call->flows->pool;
+    const struct admission_range range = admission_guest_range(pool->log);
+    char id[PPN_HEX_MAX], range_text[NODE_RANGE_TEXT];
+    ppn_hex(pool->network.bytes, sizeof(pool->network.bytes), id);
+    node_guest_range_text(&range, range_text);
     api_reply_json(call->request,
-                   json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool",
+                   json_pack("{s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool_id", id,
+                             "guest_range", range_text, "pool",
                              call->flows->pool->network_name, "place", repo_json(repo), "password",
                              repo->password, "s3_key_id", repo->s3_key_id, "s3_secret",
                              repo->s3_secret, "s3_region", repo->s3_region, "ca", repo->ca));

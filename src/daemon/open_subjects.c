@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "backup/schedule.h"
+#include "backup/settings/collect.h"
 #include "change/snapshot_expiry.h"
 #include "clone/clone.h"
 #include "daemon/api/action_table.h"
@@ -141,6 +142,7 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
     if (flows->schedule == NULL || flows->files == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     node_restore_register(flows->backups, flows->clones);
+    settings_backup_register(flows->backups);
     return PPN_OK;
 }
 

@@ -51,6 +51,8 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
     escape(location->kind == RESTIC_FOLDER ? location->path : location->text, where);
     (void)fputs("==== PPN backups: print this page, and keep it in another building ====\n\n", out);
     print_field(out, "Pool", cli_text(page, "pool"));
+    (void)fprintf(out, "  %-11s %.32s\n", "Pool ID", cli_text(page, "pool_id"));
+    print_field(out, "Addresses", cli_text(page, "guest_range"));
     print_field(out, "Place", location->text);
     print_password(out, json_object_get(page, "password"));
     print_field(out, "Key id", cli_text(page, "s3_key_id"));
@@ -61,17 +63,17 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
         "\nOnly the password, or the pool's recovery phrase, opens these backups.\n"
         "With either, whoever has them can read all your VMs.\n\n"
         "To bring all VMs back, install PPN and restic on any machine, and run:\n\n"
-        "  sudo ppn setup\n"
+        "  sudo ppn setup found=%s guest-range=%s\n"
         "  sudo ppn restore --all --from '%s'%s\n\n"
         "It asks for the password. %s%s\n\n"
-        "Encrypted VMs also need this pool's recovery phrase, which is not on this page.\n"
+        "Encrypted VMs and keys also need this pool's recovery phrase, which is not here.\n"
         "Say yes to encryption in ppn setup. Before you restore, run\n"
         "sudo ppn unlock --paper, and type that phrase.\n\n"
         "Without PPN: this is a restic repository, and each snapshot with the tag\n"
         "\"complete\" is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all\n"
         "other MiB are zeros. manifest.json has the disk's size.\n\n"
         "==== ppn backups --page prints it again ====\n",
-        where, has_ca ? " --ca FILE" : "",
+        cli_text(page, "pool"), cli_text(page, "guest_range"), where, has_ca ? " --ca FILE" : "",
         strstr(location->path, "/media/ppn-usb/") != NULL ? "Plug the disk into that machine first."
                                                           : needs[location->kind],
         has_ca ? "\nFILE is the certificate of the server." : "");

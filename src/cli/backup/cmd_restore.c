@@ -3,15 +3,15 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/core/backup_keep.h"
+#include "base/json.h"
 #include "cli/backup/cli_files.h"
+#include "cli/backup/cli_pool_restore.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/clone_link.h"
 
 enum { ID_MIN = 8 }; /* digits of a backup's id, as `ppn backups` shows them */
-#define RETIRED_MS (INT64_C(1000) * BACKUP_WEEK_S)
 #define AT_RULE                                                                                    \
     "--at takes 2026-01-31, \"2026-01-31 14:00\", or the id of a backup; see ppn backups"
 
@@ -20,8 +20,9 @@ struct restore {
     struct cli_task task;
     struct cli_repository repo;
     char location[RESTIC_LOCATION_MAX + 1];
-    bool all, in_place;
     bool accept_damage;
+    bool all, in_place, dry_run;
+    json_t *request;  /* with --all: the body of POST /v1/pool-restores */
     const char *id;   /* --at: a prefix of a backup's id, or "" */
     int64_t until_ms; /* --at: a time */
     json_t *body;
@@ -112,10 +113,12 @@ static void publish_again(const struct restore *restore, const json_t *result, b
         bool domain = strchr(port, '/') == NULL;
         char advice[2 * PPN_DOMAIN_MAX];
         json_t *body = json_object();
+        (void)snprintf(advice, sizeof(advice), "port:%s:%s", name, port);
+        bool skipped = ppn_json_has(json_object_get(restore->request, "skip"), advice);
         (void)snprintf(advice, sizeof(advice), "ppn publish %s %s%s", name,
                        domain ? "--domain " : "", port);
         cli_clean(advice);
-        if (!alone || domain || restore->cli->json || !cli_publish_parse(port, body) ||
+        if (!alone || skipped || domain || restore->cli->json || !cli_publish_parse(port, body) ||
             cli_publish(restore->cli, name, json_incref(body)) != CLI_OK)
             (void)fprintf(stderr, "To publish it as the original was: %s\n", advice);
         json_decref(body);
@@ -135,26 +138,26 @@ static bool undoes_encryption(const struct restore *restore, const json_t *backu
     return later && !cli_flag(backup, "encrypted");
 }
 
+static int confirm_plain(const struct restore *restore, const json_t *backup)
+{
+    return cli_confirm(restore->cli, restore->task.yes || !undoes_encryption(restore, backup),
+                       "This backup is from before %.64s was encrypted. Its disk will lie "
+                       "on a machine in clear, until you run ppn encrypt. Restore it?",
+                       cli_text(backup, "name"));
+}
+
 static int restore_one(const struct restore *restore, const json_t *backup, bool retired)
 {
     char when[CLI_TEXT_MAX];
-    if (undoes_encryption(restore, backup)) {
-        int code = cli_confirm(restore->cli, restore->task.yes,
-                               "This backup is from before %.64s was encrypted. Its disk will lie "
-                               "on a machine in clear, until you run ppn encrypt. Restore it?",
-                               cli_text(backup, "name"));
-        if (code != CLI_OK)
-            return code;
-    }
+    int refusal = confirm_plain(restore, backup);
+    if (refusal != CLI_OK)
+        return refusal;
     json_t *body = json_deep_copy(restore->body), *finished = NULL;
     cli_when_text(time_of(backup), when);
     (void)fprintf(stderr, "Restoring %s as it was %s (backup %.8s).\n", cli_text(backup, "name"),
                   when, cli_text(backup, "id"));
-    if (retired) {
-        (void)fputs("Its backups ended long before those of the others, so it is not started.\n",
-                    stderr);
+    if (retired)
         (void)json_object_set_new(body, "stopped", json_true());
-    }
     if (restore->all)
         (void)json_object_set_new(body, "as_it_was", json_true());
     (void)json_object_set_new(body, "place", json_string(restore->location));
@@ -202,27 +205,48 @@ static int restore_in_place(const struct restore *restore, const char *text)
         NULL);
 }
 
-/* Restores each VM that the pool lacks, so the command can be repeated after a failure. */
-static int restore_all(const struct restore *restore)
+/* With settings, one task restores everything. Without them, each VM gets its own task and output,
+ * which is what scripts expect. */
+static int carry_out(const struct restore *restore, const json_t *plan)
 {
-    int64_t last_ms = -1;
+    const json_t *items = json_object_get(plan, "items");
+    bool settings = cli_pool_restore_confirm(&restore->task, plan, restore->request);
     int code = CLI_OK;
-    for (size_t i = json_array_size(restore->backups); i-- > 0;) {
-        const json_t *backup = json_array_get(restore->backups, i);
-        const char *name = cli_text(backup, "name"), *vm = cli_text(backup, "vm");
-        if (backup != newest(restore, "vm", vm) || backup != newest(restore, "name", name))
+
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        const json_t *backup = ppn_json_item(restore->backups, "id", cli_text(item, "backup"));
+        if (strcmp(cli_text(item, "kind"), "vm") != 0 || strcmp(cli_text(item, "state"), "ready") != 0)
             continue;
-        /* A date in the future is wrong, and would make all others look old. */
-        if (last_ms <= 0)
-            last_ms = time_of(backup) <= cli_now_ms() ? time_of(backup) : 0;
-        int one = CLI_OK;
-        if (vm_with(restore, "id", vm) != NULL || vm_with(restore, "name", name) != NULL)
-            (void)fprintf(stderr, "The pool has %s already.\n", name);
-        else
-            one = restore_one(restore, backup, time_of(backup) < last_ms - RETIRED_MS);
+
+        int one = backup == NULL ? none_found(restore, cli_text(item, "name"))
+                  : settings     ? confirm_plain(restore, backup)
+                                 : restore_one(restore, backup, cli_flag(item, "retired"));
         code = code != CLI_OK ? code : one;
     }
-    return last_ms >= 0 ? code : none_found(restore, "any VM");
+
+    if (!settings)
+        cli_pool_restore_remind(plan);
+    else if (code == CLI_OK)
+        code = cli_pool_restore_run(restore->cli, &restore->task, restore->request);
+    return code;
+}
+
+/* Restores only what the pool lacks, so the command can be repeated after a failure. */
+static int restore_all(const struct restore *restore)
+{
+    int code = CLI_OK;
+    (void)ppn_json_put(restore->request, "place", json_string(restore->location));
+    (void)json_object_set(restore->request, "vm_options", restore->body);
+    if (restore->until_ms < INT64_MAX)
+        (void)ppn_json_put(restore->request, "until_unix_ms",
+                           json_integer(restore->until_ms > 0 ? restore->until_ms : 0));
+
+    json_auto_t *plan = cli_pool_restore_preview(restore->cli, restore->request,
+                                                 restore->dry_run ? stdout : stderr, &code);
+    if (plan != NULL && json_array_size(json_object_get(plan, "items")) == 0)
+        return none_found(restore, "any VM");
+    return plan == NULL || restore->dry_run ? code : carry_out(restore, plan);
 }
 
 /* Sets restore->backups and restore->vms, which live as long as the result. NULL: see *code. */
@@ -262,6 +286,28 @@ static int take_at(const struct cli_arg *arg)
     return read_at(&given, arg->value) ? CLI_OK : cli_usage(arg->cli, AT_RULE);
 }
 
+static json_t *pool_request(void)
+{
+    if (given.request == NULL)
+        given.request = json_pack("{s[]}", "skip");
+    return given.request;
+}
+
+static int take_settings(const struct cli_arg *arg)
+{
+    const char *mode = arg->value;
+    if (strcmp(mode, "all") != 0 && strcmp(mode, "new-keys") != 0 && strcmp(mode, "none") != 0)
+        return cli_usage(arg->cli, "--settings takes all, new-keys or none");
+    return ppn_json_put(pool_request(), "settings", json_string(mode)) ? CLI_OK : CLI_FAILED;
+}
+
+static int take_skip(const struct cli_arg *arg)
+{
+    if (json_array_append_new(json_object_get(pool_request(), "skip"), json_string(arg->value)) != 0)
+        return cli_usage(arg->cli, "--skip takes an item that --dry-run lists");
+    return CLI_OK;
+}
+
 static int run(struct cli *cli)
 {
     given.cli = cli;
@@ -269,6 +315,9 @@ static int run(struct cli *cli)
     given.repo.yes = given.task.yes;
     if (!cli_arguments(cli, !given.all, !given.all))
         return cli->exit;
+    if (!given.all && (given.dry_run || given.request != NULL))
+        return cli_usage(cli, "--dry-run, --settings and --skip need --all");
+    given.request = pool_request();
     if (given.all && (json_object_get(given.body, "name") || given.id[0] != '\0'))
         return cli_usage(cli, "--all goes with neither --name nor the id of one backup");
     if (given.in_place && (given.all || json_object_size(given.body) > 0))
@@ -280,7 +329,15 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--all", "restore every backed-up VM that is missing from the pool", .flag = &given.all},
+    {"--all", "restore all missing VMs and, in a new pool, the old pool's settings",
+     .flag = &given.all},
+    {"--dry-run", "with --all: only list what can and cannot be restored", .flag = &given.dry_run},
+    {"--settings WHICH",
+     "with --all: confirm which settings to restore: all, new-keys (after a theft) or none "
+     "(default: ask on a terminal, otherwise none)",
+     .complete = "all new-keys none", .take = take_settings},
+    {"--skip ITEM", "with --all: exclude an item, such as device:phone; can be repeated",
+     .take = take_skip},
     {"--from PLACE", "the backup destination to read from (optional if the pool has only one)",
      .text = &given.repo.text},
     {"--at WHEN",

@@ -198,6 +198,10 @@ Test(requests, images_the_trash_logins_and_restores)
     expect(API_POST, "/v1/copies/web/read", "{'blocks':[0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6]}", "invalid");
     expect(API_POST, "/v1/copies/web/scrub", "{'age_ms':-1}", "invalid");
     expect(API_POST, "/v1/restores", "{" ID ",'backup':'0123'}", "invalid");
+    expect(API_POST, "/v1/pool-restores", "{" ID ",'settings':'all','skip':['vpn']}",
+           "{'settings':'all'}");
+    expect(API_POST, "/v1/pool-restores", "{" ID ",'settings':'yes'}", "invalid");
+    expect(API_POST, "/v1/pool-restores/preview", "{'skip':'vpn'}", "invalid");
     expect(API_POST, "/v1/vms/web/restore", "{" ID "}", "invalid");
 }
 

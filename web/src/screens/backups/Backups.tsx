@@ -11,9 +11,23 @@ import type { Place, Schedule } from "./plan";
 import { Places } from "./Places";
 import { PrintedPage } from "./PrintedPage";
 import { Restore } from "./Restore";
+import { LastRestore, RestoreAll } from "./RestoreAll";
 import { ScheduleCard } from "./ScheduleCard";
 import { type Standing, Standings } from "./Standings";
 import { Upkeep } from "./Upkeep";
+
+function RestoreButtons({ places, schedule }: { places: Place[]; schedule: Schedule | undefined }) {
+  const { own } = useMay();
+  const first = schedule?.present_place ?? schedule?.place;
+  return (
+    <>
+      <Opens icon="restart" dialog={(close) => <Restore places={places} first={first} onClose={close} />}>
+        Restore a VM
+      </Opens>
+      {own && <Opens dialog={(close) => <RestoreAll places={places} onClose={close} />}>Restore everything</Opens>}
+    </>
+  );
+}
 
 export function Backups() {
   const { seen, vms } = usePool();
@@ -30,14 +44,6 @@ export function Backups() {
     planned.reload();
   };
   const error = known.error ?? planned.error;
-  const restore = (
-    <Opens
-      icon="restart"
-      dialog={(close) => <Restore places={places} first={schedule?.present_place ?? schedule?.place} onClose={close} />}
-    >
-      Restore a VM
-    </Opens>
-  );
   const first = (
     <button type="button" class="button primary" onClick={() => setAdding(true)}>
       Add a destination
@@ -47,10 +53,11 @@ export function Backups() {
     <Page
       title="Backups"
       lead="Backups let you recover a VM after a mistake, theft or fire."
-      actions={operate && places.length > 0 && restore}
+      actions={operate && places.length > 0 && <RestoreButtons places={places} schedule={schedule} />}
     >
       <div class="stack">
         <ErrorNote error={error} />
+        <LastRestore />
         {!(known.data && planned.data) && !error && <Loading />}
         {known.data?.places.length === 0 && (
           <Card>

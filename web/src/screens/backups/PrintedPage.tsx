@@ -3,7 +3,7 @@ import { useLoad } from "../../store/hooks";
 import { Button, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
 import { isUsb, type Place, restoreSource } from "./plan";
 
-type Secrets = Record<"pool" | "password" | "s3_key_id" | "s3_secret" | "s3_region" | "ca", string>;
+type Secrets = Record<"pool" | "pool_id" | "guest_range" | "password" | "s3_key_id" | "s3_secret" | "s3_region" | "ca", string>;
 
 const NEEDS = {
   folder: "Mount the disk on that machine first, and adjust the path if it has changed.",
@@ -29,6 +29,8 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
           <Facts
             rows={[
               ["Pool", data.pool],
+              ["Pool ID", exact(data.pool_id.slice(0, 32))],
+              ["Addresses", exact(data.guest_range)],
               ["Destination", exact(place.location)],
               ["Password", exact(data.password)],
               ["Access key ID", exact(data.s3_key_id)],
@@ -38,7 +40,7 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
           />
           <p>To restore all VMs, install PPN and restic on any machine and run:</p>
           <p class="exact">
-            sudo ppn setup
+            sudo ppn setup found={data.pool} guest-range={data.guest_range}
             <br />
             sudo ppn restore --all --from '{restoreSource(place).replace(/'/g, "'\\''")}'{data.ca && " --ca FILE"}
           </p>
@@ -47,12 +49,11 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
             {data.ca && " FILE is the server’s certificate."}
           </p>
           <p>
-            Encrypted VMs also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup asks. Before
+            Encrypted VMs and keys also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup asks. Before
             you restore, run sudo ppn unlock --paper and enter the original recovery phrase.
           </p>
           <p>
-            With PPN OS, create a new pool and open its web UI. Under Backups, add this destination with its password and select “Restore a
-            VM”. For encrypted VMs, first press p, then u, on the machine’s screen.
+            With PPN OS, press r on a newly installed machine’s screen, and enter the addresses and destination shown above.
           </p>
           <p class="muted">
             To restore without PPN, open the destination as a restic repository. Each snapshot tagged “complete” holds one VM. The file

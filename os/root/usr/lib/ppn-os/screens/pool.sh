@@ -23,6 +23,7 @@ open_page() {
         refresh_s=5
         has_pool || offer f "Found ${setting[found]:-a new pool}" found_pool
         offer j "Join a pool" join_pool
+        has_pool || offer r "Restore a lost pool" restore_pool
     else
         refresh_s=5
     fi
@@ -46,6 +47,49 @@ found_pool() {
     run_setup "found=$pool" || has_pool || { pause && return; }
     pause
     as_owner add_device
+}
+
+# The restore comes before the first device, because the old VPN key cannot replace one that is in use.
+restore_pool() {
+    local pool=${setting[found]:-office} name
+    title "Restore a lost pool"
+    paragraph "This creates a new pool and restores your backups into it. Have the recovery sheet, the old recovery" \
+        "phrase, and a pen and paper ready. Ctrl-C goes back."
+    echo
+    ask "Name of the pool [$pool]:" && pool=${answer:-$pool} && ask_name || return
+    ask "Addresses on the recovery sheet, such as 10.20.0.0/15 (Enter: unknown):" || return
+    run_setup "found=$pool" ${answer:+"guest-range=$answer"} || has_pool || { pause && return; }
+    pause
+    as_owner restore_backups
+    paragraph "To repeat the restore, press p and then b. To add the owner's phone or PC, press d."
+    pause
+}
+
+restore_backups() {
+    local options=(--all) items item
+    is_owner || return
+    ppn usb 2>/dev/null | printable
+    ask "Backup destination (for a disk, only the path from /media on):" && [ -n "$answer" ] || return
+    options+=("--from=$answer")
+    ask "Do you have the OLD pool's recovery phrase? [Y/n]" || return
+    [[ ${answer,,} = n* ]] || ppn unlock --paper || return
+
+    ppn restore "${options[@]}" --dry-run | show_in_pages
+    [ "${PIPESTATUS[0]}" = 0 ] || return
+    ask "Items to leave out, such as device:phone,vm:test (Enter: none):" || return
+    IFS=, read -ra items <<<"${answer//, /,}"
+    for item in "${items[@]}"; do options+=("--skip=$item"); done
+    ppn restore "${options[@]}"
+}
+
+# The console cannot scroll back, and the owner must be able to read the whole preview.
+show_in_pages() {
+    local lines i
+    mapfile -t lines < <(fold -s -w 78)
+    for i in "${!lines[@]}"; do
+        ((i == 0 || i % 20 > 0)) || pause </dev/tty
+        printf '%s\n' "${lines[i]}"
+    done
 }
 
 join_pool() {
@@ -130,7 +174,8 @@ use_paper() {
     printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine, or open backups' \
         'a  Give this machine the admin key, because the first one is gone for good' \
         'd  Unlock a phone or PC that only looks' 'v  Give the VPN a new key, after a theft' \
-        's  Seal this machine' 'r  Make a new paper' 'l  Open the locked disk of another machine'
+        's  Seal this machine' 'r  Make a new paper' 'l  Open the locked disk of another machine' \
+        'b  Restore everything from a backup'
     printf '\n\n'
     ask "Which one? Enter: back." -n 1 || return
     echo
@@ -143,6 +188,7 @@ use_paper() {
     s) seal_machine ;;
     r) new_paper ;;
     l) is_owner && unlock_other_disk ;;
+    b) restore_backups ;;
     *) return ;;
     esac
     pause

@@ -1,0 +1,1 @@
+ppn_fuzz(pool_restore SOURCES pool_restore.c LINK ppn_backup_settings)

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: ISC
+/* The inputs are the fuzzer's seed, in which each secret contains the word SECRET. */
+
+#include <criterion/criterion.h>
+
+#include "backup/settings/plan.h"
+#include "base/json.h"
+
+static json_t *office, *items;
+
+static json_t *part(const char *name)
+{
+    return json_object_get(office, name);
+}
+
+static void set_up(void)
+{
+    office = json_load_file(OFFICE, 0, NULL);
+    cr_assert_not_null(office);
+}
+
+static void tear_down(void)
+{
+    json_decref(office);
+    json_decref(items);
+}
+
+TestSuite(plan, .init = set_up, .fini = tear_down);
+
+static bool mentions(const json_t *value, const char *word)
+{
+    char *text = json_dumps(value, JSON_COMPACT);
+    bool found = strstr(text, word) != NULL;
+    free(text);
+    return found;
+}
+
+static void make_plan(const char *mode)
+{
+    const struct restore_inputs inputs = {part("request"), part("source"), part("current"),
+                                          part("finished")};
+    cr_assert(ppn_json_put(part("request"), "settings", json_string(mode)));
+    json_decref(items);
+    items = restore_plan(&inputs);
+
+    json_auto_t *view = restore_plan_view(&inputs);
+    cr_assert_not(mentions(view, "SECRET"));
+}
+
+static json_t *expect(const char *id, const char *state)
+{
+    json_t *item = ppn_json_item(items, "id", id);
+    cr_assert_str_eq(ppn_json_text(item, "state"), state, "%s is \"%s\"", id,
+                     ppn_json_text(item, "state"));
+    return item;
+}
+
+Test(plan, trust_never_returns)
+{
+    make_plan("all");
+    expect("passkey:boss", "unavailable");
+    expect("sealing", "unavailable");
+    expect("feed", "unavailable");
+    expect("allow-rented:files", "unavailable");
+
+    const json_t *steps = json_object_get(expect("device:boss", "ready"), "steps");
+    cr_assert_eq(ppn_json_count(ppn_json_item(steps, "do", "grant-device"), "may"), 2);
+}
+
+Test(plan, a_vpn_in_use_keeps_its_key)
+{
+    cr_assert(ppn_json_put(part("current"), "devices",
+                           json_pack("[{sb sb si}]", "live", true, "vpn", true, "number", 200)));
+    make_plan("all");
+    expect("vpn", "unavailable");
+    expect("device:boss", "unavailable");
+}
+
+Test(plan, the_schedule_leaves_out_a_destination_that_failed)
+{
+    make_plan("all");
+    cr_assert(mentions(expect("schedule", "ready"), "\"place\":\"new:/media/b\""));
+    cr_assert(mentions(expect("schedule", "ready"), "\"second_place\":\"smb://nas/backup\""));
+
+    json_t *server = expect("destination:smb://nas/backup", "ready");
+    cr_assert(ppn_json_put(server, "state", json_string("failed")));
+    (void)json_array_append(part("finished"), server);
+    make_plan("all");
+    cr_assert_not(mentions(expect("schedule", "ready"), "nas"));
+}
+
+Test(plan, without_settings_nobody_knows_that_a_vm_was_removed)
+{
+    make_plan("all");
+    expect("vm:gone", "skipped");
+
+    (void)json_object_del(part("source"), "settings");
+    (void)json_array_append_new(part("finished"),
+                                json_pack("{ss ss ss}", "id", "vm:files", "state", "done",
+                                          "old_ports", "53:53/udp a.test"));
+    cr_assert(
+        ppn_json_put(part("current"), "vms", json_pack("[{ss ss}]", "id", "new", "name", "files")));
+    make_plan("none");
+    cr_assert(mentions(expect("vm:gone", "ready"), "\"stopped\":true"));
+    expect("settings", "unavailable");
+    expect("port:files:53:53/udp", "ready");
+    expect("domain:a.test", "skipped");
+}
+
+Test(plan, sequence_numbers_beat_a_wrong_clock)
+{
+    const struct restic_snapshot list[] = {
+        {.id = "namesake",
+         .vm = {{2}},
+         .name = "web",
+         .unix_ms = 1,
+         .sequence = 9,
+         .complete = true},
+        {.id = "latest", .vm = {{1}}, .name = "web", .unix_ms = 2, .sequence = 2, .complete = true},
+        {.id = "partial", .vm = {{1}}, .name = "web", .unix_ms = 3, .sequence = 3},
+        {.id = "future",
+         .vm = {{1}},
+         .name = "web",
+         .unix_ms = INT64_MAX,
+         .sequence = 1,
+         .complete = true},
+    };
+    items = restore_choose_backups(list, 4, INT64_MAX, 10);
+
+    cr_assert_eq(json_array_size(items), 1);
+    cr_assert(json_is_false(json_object_get(ppn_json_item(items, "backup", "latest"), "stale")));
+}
+
+/* Replaces about one value in twenty with one of another type or a hostile text. */
+static void damage(json_t *root, unsigned seed)
+{
+    json_auto_t *values = json_pack("[n i s s [] {} [[]]]", -1, "", "../leave?%s{next}");
+    json_auto_t *queue = json_pack("[O]", root);
+
+    for (size_t i = 0; i < json_array_size(queue); i++) {
+        json_t *node = json_array_get(queue, i);
+        (void)json_array_extend(queue, node);
+        for (void *at = json_object_iter(node); at != NULL; at = json_object_iter_next(node, at)) {
+            json_t *other = json_array_get(values, (size_t)rand_r(&seed) % 140);
+            (void)json_array_append(queue, json_object_iter_value(at));
+            if (other != NULL)
+                (void)json_object_iter_set(node, at, other);
+        }
+    }
+}
+
+Test(plan, the_invariants_hold_for_damaged_settings)
+{
+    for (unsigned seed = 0; seed < 200; seed++) {
+        json_decref(office);
+        set_up();
+        damage(json_object_get(part("source"), "settings"), seed);
+
+        make_plan("all");
+        cr_assert_not(mentions(items, "/../"), "seed %u", seed);
+        make_plan("new-keys");
+        cr_assert_not(mentions(items, "SECRET-KEY") || mentions(items, "grant-device"), "seed %u",
+                      seed);
+        make_plan("none");
+        cr_assert_not(mentions(items, "SECRET") || mentions(items, "\"setting\":true"), "seed %u",
+                      seed);
+    }
+}

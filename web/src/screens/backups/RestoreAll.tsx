@@ -1,0 +1,169 @@
+import { useState } from "preact/hooks";
+import { request } from "../../api/client";
+import type { Advice } from "../../api/types";
+import { dateTime } from "../../lib/format";
+import { newId } from "../../lib/id";
+import { useLoad } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { Card, Checkbox, Choices, ErrorNote, Facts, FormDialog, Loading, Note, Prose, Select, TaskProgress } from "../../ui";
+import type { Place } from "./plan";
+
+type Mode = "all" | "new-keys" | "none";
+
+interface Item extends Advice {
+  id: string;
+  title: string;
+  state: "ready" | keyof typeof HEADINGS;
+  text: string;
+  setting?: boolean;
+  time_unix_ms?: number;
+}
+
+interface Preview {
+  settings?: { backup: string; pool: string; pool_id: string; writer: string; phrase_verified: boolean; time_unix_ms: number };
+  items: Item[];
+}
+
+const HEADINGS = {
+  failed: "Failed",
+  unavailable: "Cannot be restored",
+  skipped: "Skipped",
+  done: "Restored",
+  present: "Already in the pool",
+};
+
+const MODES: { value: Mode; title: string; text: string }[] = [
+  { value: "all", title: "Everything", text: "No machine was stolen. Devices and keys are restored." },
+  { value: "new-keys", title: "Use new keys", text: "A machine may have been stolen. You add the devices again." },
+  { value: "none", title: "Only the VMs", text: "You can restore the settings later." },
+];
+
+const REPORT_MS = 7 * 24 * 3600 * 1000;
+
+function Details({ item }: { item: Item }) {
+  return (
+    <>
+      {item.time_unix_ms !== undefined && `Backed up ${dateTime(item.time_unix_ms)}. `}
+      <Prose text={item.text} advice={item} />
+    </>
+  );
+}
+
+/** Lists the items that are not ready, grouped by state. */
+function Groups({ items }: { items: Item[] }) {
+  const groups = Object.entries(HEADINGS)
+    .map(([state, heading]) => ({ heading, members: items.filter((item) => item.state === state) }))
+    .filter(({ members }) => members.length > 0);
+
+  return (
+    <>
+      {groups.map(({ heading, members }) => (
+        <div key={heading}>
+          <h3>{heading}</h3>
+          <ul class="rows" aria-label={heading}>
+            {members.map((item) => (
+              <li key={item.id}>
+                <div>
+                  <strong>{item.title}</strong>
+                  <span class="hint">
+                    <Details item={item} />
+                  </span>
+                </div>
+              </li>
+            ))}
+          </ul>
+        </div>
+      ))}
+    </>
+  );
+}
+
+function Origin({ settings }: { settings: NonNullable<Preview["settings"]> }) {
+  return (
+    <Facts
+      rows={[
+        ["Old pool", settings.pool],
+        ["Pool ID", <span class="exact">{settings.pool_id.slice(0, 32)}</span>],
+        ["Confirmed by the old recovery phrase", settings.phrase_verified ? "Yes" : "No"],
+        ["Settings signed", `${dateTime(settings.time_unix_ms)}, by ${settings.writer}`],
+      ]}
+    />
+  );
+}
+
+function Selection({ items, skip, onChange }: { items: Item[]; skip: string[]; onChange: (skip: string[]) => void }) {
+  if (items.length === 0) return <Note>There is nothing to restore.</Note>;
+  return (
+    <>
+      <h3>Ready to restore</h3>
+      <p>Clear anything that you have removed since the backup. Excluding a person also excludes their devices.</p>
+      {items.map((item) => (
+        <Checkbox
+          key={item.id}
+          label={item.title}
+          hint={<Details item={item} />}
+          checked={!skip.includes(item.id)}
+          onChange={(checked) => onChange(checked ? skip.filter((id) => id !== item.id) : [...skip, item.id])}
+        />
+      ))}
+    </>
+  );
+}
+
+export function RestoreAll({ places, onClose }: { places: Place[]; onClose: () => void }) {
+  const [place, setPlace] = useState(places[0]?.key ?? "");
+  const [settings, setSettings] = useState<Mode>("all");
+  const [skip, setSkip] = useState<string[]>([]);
+  const [confirmed, setConfirmed] = useState<Preview>();
+
+  const { data, error } = useLoad(`${place} ${settings}`, (signal) =>
+    request<Preview>("POST", "/v1/pool-restores/preview", { place, settings }, signal),
+  );
+  const ready = data?.items.filter(({ state }) => state === "ready") ?? [];
+  const mustConfirm = ready.some(({ setting }) => setting);
+  const disabled = ready.length === 0 || (mustConfirm && confirmed !== data);
+  const begin = () => request("POST", "/v1/pool-restores", { id: newId(), place, settings, skip, settings_backup: data?.settings?.backup });
+
+  return (
+    <FormDialog title="Restore everything" action="Restore" wide disabled={disabled} onClose={onClose} onSubmit={begin}>
+      {places.length > 1 && (
+        <Select label="Destination" value={place} options={places.map(({ key, location }) => [key, location])} onChange={setPlace} />
+      )}
+      {(data?.settings !== undefined || settings !== "all") && (
+        <Choices label="What to restore" value={settings} options={MODES} onChange={setSettings} />
+      )}
+      <ErrorNote error={error} />
+      {!data && !error && <Loading text="Reading the backups" />}
+      {data?.settings && <Origin settings={data.settings} />}
+      {data && <Selection items={ready} skip={skip} onChange={setSkip} />}
+      {data && <Groups items={data.items} />}
+      {mustConfirm && (
+        <Checkbox
+          label="This is my pool, and I recognise everything that is selected"
+          hint="Compare the pool ID with your recovery sheet. A stolen machine could have written this backup."
+          checked={confirmed === data}
+          onChange={(checked) => setConfirmed(checked ? data : undefined)}
+        />
+      )}
+    </FormDialog>
+  );
+}
+
+/** Shows the progress of a restore, and then its report for a week. The task continues if the browser is closed. */
+export function LastRestore() {
+  const [task] = usePool()
+    .tasks.filter(({ kind }) => kind === "restore-all")
+    .sort((a, b) => b.created_unix_ms - a.created_unix_ms);
+  if (task === undefined || (task.finished && Date.now() - task.updated_unix_ms > REPORT_MS)) return null;
+
+  const items = task.result?.items;
+  return (
+    <Card title={task.finished ? "Result of the last restore" : "Restoring the pool"}>
+      <div class="stack">
+        {!task.finished && <TaskProgress task={task} />}
+        <ErrorNote error={task.error} />
+        {Array.isArray(items) && <Groups items={items as Item[]} />}
+      </div>
+    </Card>
+  );
+}
