@@ -2,7 +2,7 @@
 #pragma once
 
 /* Keeps each destination's password in that destination, sealed to the current recovery phrases
- * (phrase.h). restic/restic_escrow.c stores the boxes. The private shared setting backup-escrow/KEY
+ * (phrase.h). ppn-backup stores the boxes. The private shared setting backup-escrow/KEY
  * records what was last stored, and when.
  *
  *   pending --the boxes are stored--> opens --a new phrase or password--> pending

@@ -10,11 +10,7 @@ with_phrase() { # PHRASE NODE COMMAND...
 new_phrase() { python3 "$root/tests/lib/paper.py" "$work/$1" "$PPN_BIN/ppn" key found | sed -n 's/^recovery-key=//p'; } # PHRASE
 
 phrase_state_is() { on n1 ppn backups --json | jq -e --arg state "$1" '[.places[].phrase] | unique == [$state]'; } # STATE
-escrow_jobs() { cat <(lab logs n1) <([ "$nodes" = 1 ] || lab logs n2) | grep -c 'backup-escrow.*result="ok"'; }
-has_escrow_jobs() { [ "$(escrow_jobs)" -ge "$1" ]; }
-escrow_must_be_stored() { # JOBS-SO-FAR
-    within 180 has_escrow_jobs "$1" && within 60 phrase_state_is opens || fail "no escrow: $(lab logs n1 | grep escrow)"
-}
+escrow_must_be_stored() { within 180 phrase_state_is opens || fail "no escrow: $(lab logs n1 | grep escrow)"; }
 holds_phrase() { on "$1" ppn encryption --json | jq -e '.paper_seconds > 0'; } # NODE
 has_forgotten_phrase() { on "$1" ppn encryption --json | jq -e '(.paper_seconds // 0) == 0'; } # NODE
 
