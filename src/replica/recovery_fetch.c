@@ -9,6 +9,7 @@
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
 #include "replica/held_recovery.h"
+#include "vm/host/vm_check.h"
 #include "vm/host/vm_fetched.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_pack.h"
@@ -289,6 +290,7 @@ static void compare_disk(struct vm_script *script)
     compare(script,
             (struct vm_checksums_config){.layers = {{.path = disk, .format = IMAGE_QCOW2},
                                                     {.path = image.path, .format = image.format}},
+                                         .direct = true,
                                          .layer_count = standalone ? 1 : 2,
                                          .list = fetch->paths[NODE_RECOVERY_LIST]});
 }
@@ -335,10 +337,10 @@ static void judge_blocks(struct vm_script *script)
 
 /* ---- beginning and ending ---- */
 
-static vm_script_step *const steps[] = {await_answer,   pull_pack,    unpack,      check_pack,
-                                        pull_table,     stop_guest,   await_guest, compare_disk,
-                                        request_blocks, await_blocks, pull_blocks, check_header,
-                                        compare_blocks, judge_blocks, NULL};
+static vm_script_step *const steps[] = {vm_check_marked, await_answer,   pull_pack,    unpack,
+                                        check_pack,      pull_table,     stop_guest,   await_guest,
+                                        compare_disk,    request_blocks, await_blocks, pull_blocks,
+                                        check_header,    compare_blocks, judge_blocks, NULL};
 
 static void begin_asking(struct node_recovery_fetch *fetch)
 {

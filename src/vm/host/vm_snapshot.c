@@ -345,14 +345,16 @@ static void check_metadata(struct vm_script *script)
     vm_script_attempt(script, steps);
 }
 
-/* Only a restore works on a corrupt disk. It replaces all data, so it can salvage the tables. */
+/* Only a restore works on a corrupt disk. It replaces all data, so it can salvage the tables.
+ * Fetched differences would no longer fit the disk after that. */
 static void handle_corruption(struct vm_script *script)
 {
     struct vm_snapshot_op *op = script->owner;
     if (!op->checked || op->salvaged || !vm_damage_of(vm_hold_instance(op->hold))->metadata)
         return;
 
-    if (!restores(op->plan.verb, op->plan.name) || vm_is_moving(vm_hold_record(op->hold))) {
+    if (!restores(op->plan.verb, op->plan.name) || op->request.has_changes ||
+        vm_is_moving(vm_hold_record(op->hold))) {
         vm_check_marked(script);
     } else if (vm_hold_guest(op->hold) == VM_HOLD_RUNS) {
         vm_hold_stop(op->hold, op->request.stop_timeout);

@@ -287,6 +287,7 @@ enum ppn_error vm_replica_extract(const struct vm_replica *replica, const struct
     config.block_bits = VM_REPLICA_BLOCK_BITS;
     config.table = table;
     config.extract = true;
+    config.direct = true;
     /* The points themselves may have filled the disk, so half of the reserve may be borrowed. */
     config.increment_bytes =
         (ppn_disk_spare(space.total_bytes, space.free_bytes) + space.free_bytes) / 2 + 1;
