@@ -2,7 +2,6 @@
 #include "failover/divergence.h"
 
 #include "base/json.h"
-#include "failover/takeover.h"
 #include "failover/takeover_verdict.h"
 #include "node/pool/owners.h"
 #include "node/tasks/task_history.h"
@@ -47,8 +46,7 @@ static void correct_verdict(const struct node_flows *flows, const struct node_vm
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     for (struct node_task *task = NULL; (task = node_tasks_next(flows->tasks, task)) != NULL;) {
-        if (!node_task_finished(task) || !ppn_request_id_equal(node_task_vm(task), &old->info.id) ||
-            strcmp(node_task_kind_name(task), NODE_TAKEOVER_KIND) != 0)
+        if (!node_task_finished(task) || !ppn_request_id_equal(node_task_vm(task), &old->info.id))
             continue;
 
         json_auto_t *json = node_task_json(task);

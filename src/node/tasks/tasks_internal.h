@@ -4,7 +4,6 @@
 /* Shared by tasks.c, which stores tasks, task_steps.c, which runs them, and tasks_view.c, which
  * only reads them. */
 
-#include "node/tasks/task_history.h"
 #include "node/tasks/task_record.h"
 #include "node/tasks/tasks.h"
 #include "os/os_loop.h"
@@ -57,13 +56,15 @@ struct node_task {
 
 struct node_tasks {
     struct node_tasks_config config;
-    node_tasks_history_fn *write_history;
+    void (*write_history)(void *context, const char *action, const char *subject, const char *note);
     struct node_task *first;
     int64_t sequence;
     uint32_t kind_count;
     struct task_kind kinds[NODE_TASK_KINDS_MAX];
 };
 
+/* Stores and announces the record as it is. No write may be pending. */
+void task_rewrite(struct node_task *task);
 bool task_find_row(const struct node_task_kind *kind, const char *name, unsigned *row);
 void task_open_work(struct node_task *task);
 void task_run_step(struct node_task *task);

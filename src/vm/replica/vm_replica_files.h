@@ -87,6 +87,8 @@ enum ppn_error vm_replica_share_snapshots(struct vm_work *work, const char *to);
 
 /* Copies a sparse file within the folder, and syncs the copy. */
 enum ppn_error vm_replica_copy_file(struct vm_work *work, const char *source, const char *target);
+/* Copies the table and the pack for `recovery_point`. */
+enum ppn_error vm_replica_work_copy_recovery_files(struct vm_work *work);
 /* Deletes the files of recovery points that the facts do not list, or moves them into `aside`. */
 void vm_replica_sweep_recovery_files(struct vm_work *work, const char *aside);
 /* See vm_replica_share_recovery_points. */

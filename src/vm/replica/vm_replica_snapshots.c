@@ -196,9 +196,20 @@ static void delete_needless(struct vm_script *script)
     }
 }
 
+static enum ppn_error sweep_files(struct vm_work *work)
+{
+    vm_replica_sweep_recovery_files(work, NULL);
+    return PPN_OK;
+}
+
+static void sweep(struct vm_script *script)
+{
+    vm_replica_work(script, sweep_files);
+}
+
 void vm_replica_step_prune(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_replica_step_info, delete_needless, NULL};
+    static vm_script_step *const steps[] = {vm_replica_step_info, delete_needless, sweep, NULL};
     vm_script_call(script, steps);
 }
 

@@ -88,7 +88,6 @@ enum ppn_error vm_replica_work_list_snapshots(struct vm_work *work)
         if (snapshot && !vm_snapshots_by_name(&list, snapshot->name))
             list.all[list.count++] = *snapshot;
     }
-    vm_replica_sweep_recovery_files(work, NULL); /* their snapshots are pruned next */
     return vm_snapshots_write(work->directory, &list, &work->failure);
 }
 

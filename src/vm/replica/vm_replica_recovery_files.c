@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: ISC
+/* The files that accompany the snapshot of a recovery point. All of this blocks. */
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "vm/replica/vm_replica_files.h"
+#include "vm/replica/vm_replica_pack.h"
+#include "vm/replica/vm_replica_recovery.h"
+
+#define FILE_PREFIX "recovery-"
+
+struct file_name {
+    char text[sizeof(struct vm_recovery_name) + sizeof(VM_RECOVERY_TABLE)];
+};
+
+static struct file_name file_name(const struct ppn_request_id *id, const char *suffix)
+{
+    struct file_name name;
+    (void)snprintf(name.text, sizeof(name.text), "%s%s", vm_recovery_point_name(id).text, suffix);
+    return name;
+}
+
+void vm_recovery_point_path(const char *directory, const struct ppn_request_id *id,
+                            const char *suffix, char path[static VM_PATH_MAX + 1])
+{
+    enum ppn_error error =
+        os_path_join(path, VM_PATH_MAX + 1, directory, file_name(id, suffix).text);
+    PPN_ASSERT(!error);
+}
+
+enum ppn_error vm_replica_work_copy_recovery_files(struct vm_work *work)
+{
+    const struct ppn_request_id *id = &((const struct vm_replica_job *)work->data)->recovery_point;
+    enum ppn_error error =
+        vm_replica_copy_file(work, VM_REPLICA_TABLE, file_name(id, VM_RECOVERY_TABLE).text);
+    if (!error)
+        error =
+            vm_replica_copy_file(work, VM_REPLICA_OWN_PACK, file_name(id, VM_RECOVERY_PACK).text);
+    return error ? error : os_directory_sync(work->directory, &work->failure);
+}
+
+struct sweep {
+    struct vm_work *work;
+    const char *aside;
+};
+
+static bool sweep_file(void *context, const char *name)
+{
+    const struct sweep *sweep = context;
+    const struct vm_replica_job *job = sweep->work->data;
+    struct vm_recovery_name point;
+    char from[OS_PATH_MAX], to[OS_PATH_MAX];
+
+    (void)ppn_text_copy(point.text, sizeof(point.text), name);
+    if (strncmp(name, FILE_PREFIX, strlen(FILE_PREFIX)) != 0 ||
+        vm_recovery_points_find(&job->facts.points, point.text) ||
+        os_path_join(from, sizeof(from), sweep->work->directory, name))
+        return true;
+
+    if (!sweep->aside || os_path_join(to, sizeof(to), sweep->aside, name) || rename(from, to) != 0)
+        (void)!os_file_remove(from, NULL);
+    return true;
+}
+
+void vm_replica_sweep_recovery_files(struct vm_work *work, const char *aside)
+{
+    (void)!os_directory_each(work->directory, sweep_file, &(struct sweep){work, aside}, NULL);
+}
+
+/* A point whose pack is damaged still has its disk, so it is listed without the firmware state. */
+static enum ppn_error unpack_for_snapshot(struct vm_work *work,
+                                          const struct vm_recovery_point *point,
+                                          struct vm_snapshot *snapshot)
+{
+    const struct vm_replica_job *job = work->data;
+    char path[VM_PATH_MAX + 1], name[VM_SNAPSHOT_TAG];
+    struct vm_replica_pack pack;
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+
+    vm_recovery_point_path(work->directory, &point->id, VM_RECOVERY_PACK, path);
+    if (os_file_read(path, VM_REPLICA_PACK_MAX, &bytes, &size, NULL) ||
+        vm_replica_pack_parse(ppn_slice(bytes, size), &job->id, &pack, NULL) ||
+        !ppn_hash_equal(&pack.hash, &point->pack_hash))
+        memset(&pack, 0, sizeof(pack));
+
+    const struct ppn_vm_config *config = &pack.record.config;
+    memcpy(snapshot->vm_name, config->name, sizeof(snapshot->vm_name));
+    snapshot->memory_bytes = config->demand.memory_bytes;
+    snapshot->disk_bytes = config->demand.disk_bytes;
+    snapshot->vcpus = config->demand.vcpus;
+
+    enum ppn_error error = PPN_OK;
+    for (enum vm_firmware_state which = 0; !error && which < VM_FIRMWARE_STATES; which++) {
+        vm_snapshot_firmware_file(&point->id, which, name);
+        error = os_path_join(path, sizeof(path), job->arrival_directory, name);
+        if (!error && pack.firmware[which].size > 0)
+            error = os_file_replace(path, pack.firmware[which], 0600, &work->failure);
+    }
+    free(bytes);
+    return error;
+}
+
+static void insert_by_age(struct vm_snapshots *list, const struct vm_snapshot *snapshot)
+{
+    uint32_t at = list->count++;
+    for (; at > 0 && list->all[at - 1].created_unix_ms > snapshot->created_unix_ms; at--)
+        list->all[at] = list->all[at - 1];
+    list->all[at] = *snapshot;
+}
+
+/* If the list is unreadable or full, the VM later finds the points in its disk, as recovered-N. */
+enum ppn_error vm_replica_work_share_recovery_points(struct vm_work *work)
+{
+    const struct vm_replica_job *job = work->data;
+    const struct vm_recovery_points *points = &job->facts.points;
+    struct vm_snapshots list;
+    if (points->count == 0 || vm_snapshots_read(job->arrival_directory, &list, NULL))
+        return PPN_OK;
+
+    for (uint32_t i = 0; i < points->count && list.count < VM_SNAPSHOTS_KEPT_MAX; i++) {
+        struct vm_snapshot snapshot = {.id = points->all[i].id,
+                                       .state = VM_SNAPSHOT_READY,
+                                       .created_unix_ms = points->all[i].data_unix_ms};
+        (void)ppn_text_copy(snapshot.name, sizeof(snapshot.name),
+                            vm_recovery_point_name(&snapshot.id).text);
+        if (vm_snapshots_by_id(&list, &snapshot.id) || vm_snapshots_by_name(&list, snapshot.name))
+            continue;
+        if (unpack_for_snapshot(work, &points->all[i], &snapshot))
+            return work->failure.code;
+        insert_by_age(&list, &snapshot);
+    }
+
+    list.held_bytes = vm_layer_used_bytes(work->directory, 0);
+    return vm_snapshots_write(job->arrival_directory, &list, &work->failure);
+}
