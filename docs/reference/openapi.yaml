@@ -1922,6 +1922,7 @@ paths:
                 id: { $ref: '#/components/schemas/TaskId' }
                 name: { type: string }
                 snapshot: { type: string, description: The snapshot to clone. Defaults to the VM's current state }
+                accept_damage: { type: boolean, description: Continue without unreadable data that cannot be repaired }
                 stopped: { type: boolean }
                 assignment: { type: object, description: A signature added by the node that receives the request. Clients should omit it }
       responses:
@@ -1943,7 +1944,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, snapshot: { type: string } } }
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, snapshot: { type: string }, accept_damage: { type: boolean, description: Continue without unreadable data that cannot be repaired } } }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2024,6 +2025,7 @@ paths:
                 id: { $ref: '#/components/schemas/TaskId' }
                 vm: { type: string, description: The VM's name or ID }
                 place: { type: string, description: The key or location of a known backup destination. Optional if the pool has only one }
+                accept_damage: { type: boolean, description: Continue without unreadable data that cannot be repaired }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2635,6 +2637,7 @@ paths:
                 allow_restart: { type: boolean, description: "Allow the guest to be restarted, including after three failed attempts at a live move" }
                 allow_rented: { type: boolean, description: Allow PPN to choose a rented machine for a VM that is on one of the owner's machines }
                 allow_usb_loss: { type: boolean, description: Allow the VM to leave its USB devices behind }
+                accept_damage: { type: boolean, description: Continue without unreadable data that cannot be repaired }
                 restart: { type: boolean, description: Restart the VM instead of moving it live. Implies `allow_restart` }
       responses:
         "200":
@@ -4535,6 +4538,7 @@ components:
         scrubbed_unix_ms: { type: integer, description: "When the last scrub on this node finished" }
         scrubbing: { type: boolean, description: "A scrub has started and has not finished" }
         scrub_overdue: { type: boolean, description: "A scrub has not finished within a week" }
+        read_error: { type: boolean, description: "A read has failed, and the disk is being searched for the bad sector" }
         taken_in_step: { type: boolean, description: No data was lost in the failover that brought the VM to its current node }
         divergence: { type: string, description: "Whether a disk in the trash has writes that a failover missed: none, possible or confirmed. A confirmed disk does not expire, regardless of `trash_hours`" }
         has_keepers: { type: boolean, description: Automatic failover (`restart_elsewhere`) is active }

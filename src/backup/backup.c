@@ -487,6 +487,9 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     struct node_backup *backup = context;
     const char *state = json_string_value(json_object_get(answer, "state"));
     const json_t *stream = json_object_get(answer, "stream");
+    const char *accepted = json_string_value(json_object_get(answer, "accepted"));
+    if (accepted != NULL)
+        node_task_note(backup->task, "Accepted the damage in %.128s.", accepted);
     /* While the step is being stored, ignore the answer: the next poll repeats it. */
     if (node_task_storing(backup->task)) {
         node_rpc_repeat(&backup->link.call, ppn_ms(POLL_MS));
@@ -591,6 +594,8 @@ static void take(void *work)
     backup->made.unix_ms = os_clock_wall().unix_ms;
     backup->listed = vm;
     node_backup_name(flows->pool, &vm, backup->made.name);
+    question.accept_damage =
+        json_is_true(json_object_get(node_task_state(backup->task), "accept_damage"));
     restic_repository_key(backup->repo.location.text, question.repo);
     if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, checksums_path,
                               &failure))

@@ -17,6 +17,7 @@
 #include "os/os_file.h"
 #include "vm/host/vm_host.h"
 #include "vm/json/vm_json.h"
+#include "vm/scrub/vm_scrub.h"
 
 enum {
     RIVAL_S = 15,     /* of silence, after which another runner may take over */
@@ -32,6 +33,9 @@ struct node_backup_sources {
     const struct node_flows *flows;
     LIST_HEAD(, round) rounds;
     char folder[NODE_PATH_MAX + 32]; /* holds the runners' checksum files */
+    /* The VM whose round last met damage, and how many did so in a row. */
+    struct ppn_request_id damaged;
+    uint32_t damaged_rounds;
 };
 
 struct round {
@@ -44,6 +48,9 @@ struct round {
     char checksums_path[OS_PATH_MAX]; /* the pulled checksum file, or "" */
     struct node_pull *pull;
     struct vm_increment_round *taking;
+    struct vm_scrub_waiter *repair;
+    char table[OS_PATH_MAX];          /* the checksum file to compare with, or "" */
+    char accepted[SCRUB_RANGES_TEXT]; /* the ranges that were given up, or "" */
     struct node_tunnel *tunnel;
     int pair[2];    /* for a local runner, in place of the tunnel; else -1 */
     json_t *answer; /* set once the increment is taken */
@@ -57,10 +64,10 @@ json_t *node_backup_question_json(const struct node_backup_question *question)
     char round[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
     ppn_request_id_text(&question->round, round);
     ppn_request_id_text(&question->point, point);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:I}", "verb", verbs[question->verb], "round",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:b}", "verb", verbs[question->verb], "round",
                      round, "place", question->repo, "kind", kinds[question->kind], "point", point,
                      "stream", question->stream, "filled_bytes",
-                     (json_int_t)question->filled_bytes);
+                     (json_int_t)question->filled_bytes, "accept_damage", question->accept_damage);
 }
 
 static int index_of(const char *const *words, const char *word)
@@ -86,6 +93,7 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
     question->kind = (enum vm_increment_kind)kind;
     json_int_t filled = json_integer_value(json_object_get(object, "filled_bytes"));
     question->stream = json_is_true(json_object_get(object, "stream"));
+    question->accept_damage = json_is_true(json_object_get(object, "accept_damage"));
     question->filled_bytes = (uint64_t)filled;
     return (filled == 0 || (filled > 0 && question->stream)) && verb >= 0 && kind >= 0 &&
            kind != VM_INCREMENT_OVERLAY &&
@@ -138,6 +146,7 @@ static void end_round(void *context)
     }
     os_timer_stop(&round->silence);
     node_pull_forget(round->pull);
+    vm_scrub_cancel(round->repair);
     vm_increment_cancel(round->taking);
     vm_increment_discard(flows->host, &round->vm, round->consumer);
     close_stream(round);
@@ -158,6 +167,30 @@ static void add_file(struct round *round, const char *name, enum node_backup_fil
         (void)ppn_fail(&round->failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static uint32_t damaged_rounds(const struct round *round)
+{
+    const struct node_backup_sources *sources = round->sources;
+
+    return ppn_request_id_equal(&sources->damaged, &round->vm) ? sources->damaged_rounds : 0;
+}
+
+static void forget_damage(struct round *round)
+{
+    if (damaged_rounds(round) > 0)
+        round->sources->damaged_rounds = 0;
+}
+
+/* If the round has failed on damage, this makes the runner begin another, which repairs it. */
+static void note_damage(struct round *round)
+{
+    if (round->failure.advice.cause != PPN_CAUSE_DISK_DAMAGED)
+        return;
+
+    round->sources->damaged_rounds = damaged_rounds(round) + 1;
+    round->sources->damaged = round->vm;
+    round->failure.code = PPN_ERROR_STALE;
+}
+
 /* A backup does not connect again after a cut: it goes on from its last snapshot, in a new round. */
 static void on_event(void *context, enum vm_stream_event event,
                      const struct vm_stream_result *result, const struct ppn_failure *failure)
@@ -166,9 +199,12 @@ static void on_event(void *context, enum vm_stream_event event,
                                            .text = "the VM's disk stopped arriving"};
     struct round *round = context;
     (void)result;
-    if (event == VM_INCREMENT_DELIVERED)
+    if (event == VM_INCREMENT_DELIVERED) {
+        forget_damage(round);
         return;
+    }
     round->failure = event == VM_INCREMENT_LOST ? *failure : cut;
+    note_damage(round);
     if (round->failure.code == PPN_ERROR_BUSY)
         round->failure.code = PPN_ERROR_STALE;
     close_stream(round);
@@ -215,6 +251,7 @@ static void on_taken(void *context, const struct vm_increment *increment,
     remove_checksums(round);
     if (failure != NULL) {
         round->failure = *failure;
+        note_damage(round);
     } else if (increment->outcome == VM_INCREMENT_UNKNOWN_POINT) {
         round->answer = json_pack("{s:s}", "state", "unknown-point");
     } else if (vm_host_find(round->sources->flows->host, &round->vm, &info)) {
@@ -231,18 +268,20 @@ static void on_taken(void *context, const struct vm_increment *increment,
                 add_stream(round);
         }
     }
+    if (round->accepted[0] != '\0')
+        (void)json_object_set_new(round->answer, "accepted", json_string(round->accepted));
     if (round->answer == NULL && round->failure.code == PPN_OK)
         (void)ppn_fail(&round->failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
 }
 
-static void take(struct round *round, const char *checksums_path)
+static void take_increment(struct round *round)
 {
     struct vm_increment_request request = {.vm = round->vm,
                                            .consumer = round->consumer,
                                            .block_bytes = RESTIC_PIECE_BYTES,
                                            .kind = round->question.kind,
                                            .point = round->question.point,
-                                           .checksums_path = checksums_path,
+                                           .checksums_path = round->table,
                                            .freeze = true,
                                            .patience = ppn_seconds(OCCUPIED_S),
                                            .done = on_taken,
@@ -253,6 +292,39 @@ static void take(struct round *round, const char *checksums_path)
                                            .slice = ppn_seconds(NODE_BACKUP_SLICE_S)};
     if (vm_increment_take(round->sources->flows->host, &request, &round->taking, &round->failure))
         round->taking = NULL;
+}
+
+static void on_repaired(void *context, const struct vm_scrub_report *report,
+                        const struct ppn_failure *failure)
+{
+    struct round *round = context;
+    round->repair = NULL;
+
+    if (failure != NULL) {
+        round->failure = *failure;
+        forget_damage(round);
+        return;
+    }
+    if (report->accepted.count > 0)
+        scrub_ranges_text(&report->accepted, round->accepted);
+    take_increment(round);
+}
+
+/* After a second failure the whole disk is searched, because the runner begins only a few rounds. */
+static void take(struct round *round, const char *checksums_path)
+{
+    struct vm_scrub_request request = {
+        .vm = round->vm,
+        .scope = damaged_rounds(round) > 1 ? VM_SCRUB_DISK : VM_SCRUB_RANGES,
+        .accept_damage = round->question.accept_damage,
+        .done = on_repaired,
+        .context = round};
+    (void)ppn_text_copy(round->table, sizeof(round->table), checksums_path ? checksums_path : "");
+
+    if (damaged_rounds(round) == 0)
+        take_increment(round);
+    else if (vm_scrub_begin(round->sources->flows->host, &request, &round->repair, &round->failure))
+        round->repair = NULL;
 }
 
 static void on_checksums(void *context, const struct ppn_failure *failure)

@@ -9,6 +9,9 @@
  * The increment goes as a stream through a tunnel, or a socket pair if the runner is this machine.
  * A runner of 0.3.0 asks for a file instead, and pulls it.
  *
+ * A round that meets damage ends. The next one for that VM first waits for the repair, and fails
+ * with the ranges if damage remains. Damage that a backup need not read does not hold it up.
+ *
  * Nothing is stored. A round that is lost answers STALE, and the runner begins another. */
 
 #include <jansson.h>
@@ -35,6 +38,7 @@ struct node_backup_question {
     enum vm_increment_kind kind;
     struct ppn_request_id point;
     bool stream;
+    bool accept_damage;
     uint64_t filled_bytes; /* for a stream: that of the runner's partial snapshot */
 };
 

@@ -13,6 +13,7 @@
 #include "backup/verify.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
+#include "node/api/passkey_check.h"
 #include "node/api/remote.h"
 #include "node/pool/guest_range.h"
 
@@ -23,6 +24,7 @@ struct arguments {
     char text[RESTIC_LOCATION_MAX + 1];
     struct restic_repository repo;
     bool create;
+    bool accept_damage;
     struct node_backup_question question;
 };
 
@@ -75,6 +77,7 @@ static bool runs_here(const struct node_call *call, const struct restic_reposito
 
 static const struct api_field backup_fields[] = {
     {API_TEXT(struct arguments, vm, "vm"), .required = true},
+    {API_BOOL(struct arguments, accept_damage, "accept_damage")},
     {API_TEXT(struct arguments, text, "place")},
     API_FIELDS_END};
 
@@ -86,6 +89,8 @@ static void run_backup(const struct node_call *call)
     struct api_vm_ref ref;
     struct node_vm vm;
     if (!is_trusted(call))
+        return;
+    if (arguments->accept_damage && !node_call_require_passkey(call))
         return;
     if (api_vm_ref_parse(arguments->vm, &ref, &failure) != PPN_OK ||
         find_repository(call, arguments->text, &arguments->repo, &failure) != PPN_OK) {
@@ -102,6 +107,8 @@ static void run_backup(const struct node_call *call)
         api_reply_failure(call->request, &no_memory);
     } else if (runs_here(call, &arguments->repo, &vm.node)) {
         node_backup_describe(&vm.info.id, vm.info.config.name, &arguments->repo, &task);
+        if (arguments->accept_damage)
+            (void)json_object_set_new(task.step.state, "accept_damage", json_true());
         node_serve_begin_task(call->flows, call->request, &task);
     }
 }

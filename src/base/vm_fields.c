@@ -240,6 +240,7 @@ static const struct ppn_field status_rows[] = {
      .max = INT64_MAX},
     {STATUS(damage.scrubbing, "scrubbing", BOOL), .flags = IF_SET, .tag = 71},
     {STATUS(damage.scrub_overdue, "scrub_overdue", BOOL), .flags = IF_SET, .tag = 72},
+    {STATUS(damage.read_error, "read_error", BOOL), .flags = IF_SET, .tag = 85},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

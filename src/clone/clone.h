@@ -19,6 +19,7 @@
  *   the daemon or the power          the step is repeated; `receive` goes on near where it was
  *   the link to the asker            `receive` waits, and fails after NODE_SPOOL_IDLE_S
  *   the disk is nearly full          undo: the copy is deleted first, so that the guests have room
+ *   the source has a bad sector      it is repaired, and the step starts over; else undo
  *   a file is damaged or unsafe      undo, before any QEMU has seen it
  *   nobody releases the VM's key     undo, before a byte is copied (clone_key.h)
  *   another VM got the name          undo; likewise if it got the hardware id

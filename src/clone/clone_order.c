@@ -34,6 +34,8 @@ static const struct ppn_field order_rows[] = {
      .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {ORDER(ports, "ports", TEXT)},
     {ORDER(stopped, "stopped", BOOL)},
+    {PPN_FIELD(struct node_clone_order, accept_damage, "accept_damage", BOOL),
+     .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {PPN_FIELD(struct node_clone_order, raw, "raw", BOOL),
      .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},

@@ -18,6 +18,7 @@ struct node_clone_order {
     struct ppn_vm_assignment assignment;
     enum ppn_isolation isolation;
     bool stopped;
+    bool accept_damage;
     bool raw; /* an import of a disk's raw bytes, whose manifest has only their number */
     /* For a restore: its source, and the ports that the original published ("80:8080/tcp
      * example.org"). */

@@ -12,14 +12,16 @@
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "clone/clone_files.h"
+#include "node/vms/task_repair.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_base_image.h"
 #include "vm/host/vm_flatten.h"
+#include "vm/host/vm_read_errors.h"
 #include "vm/host/vm_snapshot.h"
 #include "vm/job/vm_img.h"
 
-enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
+enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30, READ_ERRORS_MAX = 4 };
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 static const struct ppn_failure no_room = {.code = PPN_ERROR_NO_SPACE,
@@ -43,6 +45,10 @@ struct node_clone_source {
     int output;
     char directory[OS_PATH_MAX];
     struct node_clone_files_source firmware;
+    struct ppn_request_id *measured; /* gets the id of the snapshot of an export */
+    struct node_task_repair repair;
+    struct os_timer again;
+    uint32_t read_errors;
 };
 
 static void stop_copying(struct node_clone_source *source)
@@ -52,6 +58,8 @@ static void stop_copying(struct node_clone_source *source)
     node_job_drop(source->job);
     os_timer_stop(&source->watch);
     os_timer_stop(&source->verify);
+    os_timer_stop(&source->again);
+    (void)node_task_repair_cancel(&source->repair);
     if (source->output >= 0)
         os_close_gently(source->output);
     source->img = NULL;
@@ -163,11 +171,18 @@ static void on_finished(void *context, const struct vm_manifest *found,
     end(source, failure);
 }
 
+static void recover(struct node_clone_source *source);
+
 static void finish(struct node_clone_source *source, const struct ppn_failure *failure)
 {
     struct node_clone_files_request request = {source->flows->pool, source->directory, on_finished,
                                                source};
     stop_copying(source);
+    if (failure != NULL && failure->advice.cause == PPN_CAUSE_READ_ERROR &&
+        ++source->read_errors < READ_ERRORS_MAX) {
+        recover(source);
+        return;
+    }
     if (failure == NULL)
         source->job = node_clone_files_finish(&request, &source->firmware);
     if (source->job == NULL)
@@ -298,18 +313,6 @@ static enum ppn_error convert(struct node_clone_source *source, const char *tag,
     return error != PPN_OK ? error : vm_img_run(&config, &source->img, failure);
 }
 
-void node_clone_source_copy(struct node_clone_source *source, const char *directory)
-{
-    struct ppn_failure failure;
-    char tag[VM_SNAPSHOT_TAG];
-    (void)ppn_text_copy(source->directory, sizeof(source->directory), directory);
-    vm_hold_allow_start(source->hold, true);
-    if (find_snapshot(source, tag, &failure) != PPN_OK || convert(source, tag, &failure) != PPN_OK)
-        end(source, &failure);
-    else
-        os_timer_after(&source->watch, ppn_ms(WATCH_MS));
-}
-
 static void on_measured(void *context, const struct vm_flatten_result *result,
                         const struct ppn_failure *failure)
 {
@@ -319,32 +322,110 @@ static void on_measured(void *context, const struct vm_flatten_result *result,
     finish(source, failure);
 }
 
+static enum ppn_error measure(struct node_clone_source *source, struct ppn_failure *failure)
+{
+    char map[OS_PATH_MAX];
+    *source->measured = source->firmware.snapshot;
+    if (os_path_join(map, sizeof(map), source->directory, NODE_EXPORT_MAP) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the export is too long");
+
+    enum ppn_error error = vm_flatten_open(source->flows->host, node_task_vm(source->task),
+                                           source->measured, map, true, &source->flat, failure);
+    return error != PPN_OK ? error : vm_flatten_measure(source->flat, on_measured, source, failure);
+}
+
+static void read_snapshot(struct node_clone_source *source)
+{
+    struct ppn_failure failure;
+    char tag[VM_SNAPSHOT_TAG];
+
+    vm_hold_allow_start(source->hold, true);
+    if (find_snapshot(source, tag, &failure) != PPN_OK ||
+        (source->manifest ? measure(source, &failure) : convert(source, tag, &failure)) != PPN_OK)
+        end(source, &failure);
+    else
+        os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+}
+
+/* ---- damage ----
+ *
+ * A repair writes to the cluster that the disk shares with the snapshot, so the same snapshot can
+ * be read again afterwards. */
+
+/* qemu-img cannot open a disk while a round writes its bitmaps, so rounds have to end first. */
+static void read_again(void *context)
+{
+    struct node_clone_source *source = context;
+
+    vm_hold_allow_start(source->hold, false);
+    if (vm_hold_guest(source->hold) == VM_HOLD_CHANGING)
+        os_timer_after(&source->again, ppn_ms(WATCH_MS));
+    else
+        read_snapshot(source);
+}
+
+static void on_repaired(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        end(context, failure);
+    else
+        read_again(context);
+}
+
+static void on_scanned(void *context, const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+
+    if (failure == NULL && source->repair.scan.disk_sectors > 0)
+        node_task_repair_disk(&source->repair, on_repaired);
+    else
+        on_repaired(source, failure);
+}
+
+/* The scrubber's search covers the current state. Only a scan finds a sector that the snapshot does
+ * not share with it. */
+static void recover(struct node_clone_source *source)
+{
+    struct ppn_failure failure;
+    char tag[VM_SNAPSHOT_TAG];
+
+    vm_read_error_report(source->flows->host, node_task_vm(source->task));
+    if (source->snapshot[0] == '\0' && source->read_errors == 1)
+        node_task_repair_disk(&source->repair, on_repaired);
+    else if (find_snapshot(source, tag, &failure) == PPN_OK)
+        node_task_repair_scan(&source->repair, 0, tag, on_scanned);
+    else
+        end(source, &failure);
+}
+
+/* Corrupt blocks can be read without an error, so known damage is dealt with first. */
+void node_clone_source_copy(struct node_clone_source *source, const char *directory)
+{
+    (void)ppn_text_copy(source->directory, sizeof(source->directory), directory);
+    vm_hold_allow_start(source->hold, true);
+
+    if (source->snapshot[0] == '\0' &&
+        vm_awaits_repair(source->flows->host, node_task_vm(source->task)))
+        node_task_repair_disk(&source->repair, on_repaired);
+    else
+        read_snapshot(source);
+}
+
 void node_clone_source_measure(struct node_clone_source *source, const char *directory,
                                struct vm_manifest *manifest, struct ppn_request_id *snapshot)
 {
-    struct ppn_failure failure = no_memory;
-    char tag[VM_SNAPSHOT_TAG], map[OS_PATH_MAX];
-    (void)ppn_text_copy(source->directory, sizeof(source->directory), directory);
     source->manifest = manifest;
+    source->measured = snapshot;
     source->firmware.no_disk = true;
-    vm_hold_allow_start(source->hold, true);
-    if (find_snapshot(source, tag, &failure) != PPN_OK ||
-        os_path_join(map, sizeof(map), directory, NODE_EXPORT_MAP) != PPN_OK ||
-        vm_flatten_open(source->flows->host, node_task_vm(source->task), &source->firmware.snapshot,
-                        map, true, &source->flat, &failure) != PPN_OK ||
-        vm_flatten_measure(source->flat, on_measured, source, &failure) != PPN_OK) {
-        end(source, &failure);
-        return;
-    }
-    *snapshot = source->firmware.snapshot;
-    os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+    node_clone_source_copy(source, directory);
 }
 
 void node_clone_source_cancel(struct node_clone_source *source)
 {
     if (source->op != NULL)
         vm_snapshot_cancel(source->op);
-    else if (source->img != NULL || source->flat != NULL || os_timer_armed(&source->verify))
+    else if (source->img != NULL || source->flat != NULL || os_timer_armed(&source->again) ||
+             os_timer_armed(&source->verify) || node_task_repair_cancel(&source->repair))
         end(source, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
 }
 
@@ -363,6 +444,12 @@ enum ppn_error node_clone_source_open(const struct node_flows *flows, struct nod
     source->context = context;
     source->output = -1;
     os_timer_init(&source->verify, flows->pool->loop, snapshot_when_verified, source);
+    source->repair = (struct node_task_repair){
+        .host = flows->host,
+        .task = task,
+        .accept_damage = json_is_true(json_object_get(node_task_state(task), "accept_damage")),
+        .context = source};
+    os_timer_init(&source->again, flows->pool->loop, read_again, source);
     os_timer_init(&source->watch, flows->pool->loop, watch, source);
     os_timer_init(&source->tidy, flows->pool->loop, tidy, source);
     enum ppn_error error = vm_hold_take(flows->host, node_task_vm(task), "it is being copied", NULL,

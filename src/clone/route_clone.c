@@ -44,7 +44,9 @@ static const struct node_flows *flows_of(const struct node_call *call)
 /* ---- the body ---- */
 
 static const struct api_field snapshot_fields[] = {
-    {API_NAME(struct arguments, order.snapshot, "snapshot")}, API_FIELDS_END};
+    {API_NAME(struct arguments, order.snapshot, "snapshot")},
+    {API_BOOL(struct arguments, order.accept_damage, "accept_damage")},
+    API_FIELDS_END};
 
 static void read_new_vm(struct api_fields *fields, struct arguments *arguments)
 {

@@ -9,6 +9,7 @@
 #include "node/pool/flows.h"
 #include "os/os_clock.h"
 #include "problem/core/conditions.h"
+#include "vm/host/vm_read_errors.h"
 #include "wire/peer.h"
 
 enum { SLOW_MS = 5000, QUICK_MS = 1000, IMPATIENT_S = 60 };
@@ -112,6 +113,7 @@ static void step(void *context)
     struct node_alerts *alerts = context;
     const struct node_pool *pool = alerts->flows->pool;
     bool soon = false, has_channel = alerts->channel_count > 0;
+    alerts->health.repairs = vm_recent_repairs(alerts->flows->host, os_clock_wall());
     node_health_measure(&alerts->health);
     /* A sound machine in a pool without a channel stays silent, so that it opens no connections. */
     if ((has_channel || alerts->health.had_trouble) && pool->phase == NODE_MEMBER &&

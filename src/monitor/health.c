@@ -12,6 +12,7 @@
 #include "os/os_worker.h"
 
 enum { REPEAT_S = 300, STALE_S = 3 * REPEAT_S };
+enum { REPAIRS_OF_FAILING_DISK = 3 };
 
 /* Reads what ppn-disks.service or ppn-updates.service has left in /run. NULL: there is nothing. */
 static json_t *read_report(const struct node_pool *pool, const char *file)
@@ -107,6 +108,11 @@ void node_health_measure(struct node_health *health)
     struct alert_disks disks = alert_disks_of(report);
     json_decref(report);
     struct alert_health own = alert_health_of(&disks);
+    if (own.failing != ALERT_BAD && health->repairs >= REPAIRS_OF_FAILING_DISK) {
+        own.failing = ALERT_BAD;
+        (void)snprintf(own.failing_note, sizeof(own.failing_note),
+                       "its VMs needed %llu repairs recently", (unsigned long long)health->repairs);
+    }
     if (store_disk_error(pool->store) != PPN_OK) {
         own.failing = ALERT_BAD;
         (void)ppn_text_copy(own.failing_note, sizeof(own.failing_note),

@@ -26,6 +26,7 @@ struct node_health_sample {
 /* The caller zeroes it, and sets `pool`. */
 struct node_health {
     struct node_pool *pool;
+    uint64_t repairs; /* of the VMs' disks, lately; the caller updates it */
     struct alert_health own;
     struct alert_disks disks;         /* what smartctl says of them here */
     struct os_worker *reader;         /* of the sensors, which are slow */

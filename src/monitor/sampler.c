@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "host/facts.h"
 #include "host/host_read.h"
@@ -15,6 +16,7 @@
 #include "os/os_file.h"
 #include "os/os_lab.h"
 #include "vm/host/vm_footprint.h"
+#include "vm/host/vm_read_errors.h"
 #include "vm/net/vm_lan.h"
 #include "vm/net/vm_tap.h"
 #include "vm/qemu/vm_qmp_call.h"
@@ -28,6 +30,7 @@ enum {
 
 struct guest {
     struct sample *sample;
+    struct ppn_request_id id;
     uint32_t slot;
     pid_t pid;
     uint64_t read_bytes, written_bytes;
@@ -251,7 +254,7 @@ static void on_blockstats(void *context, json_t *disks, const struct ppn_failure
 {
     struct question *question = context;
     struct guest *guest = question->guest;
-    (void)failure;
+    uint64_t failed_reads = 0;
     question->open = false;
     if (guest == NULL)
         return;
@@ -262,7 +265,11 @@ static void on_blockstats(void *context, json_t *disks, const struct ppn_failure
             continue;
         add_to(&guest->read_bytes, (uint64_t)read);
         add_to(&guest->written_bytes, (uint64_t)written);
+        failed_reads += ppn_json_count(json_object_get(json_array_get(disks, i), "stats"),
+                                       "failed_rd_operations");
     }
+    if (failure == NULL)
+        vm_read_errors_counted(guest->sample->sampler->config.host, &guest->id, failed_reads);
     guest->sample->unanswered--;
     finish_if_whole(guest->sample->sampler);
 }
@@ -278,6 +285,7 @@ static void add_guest(struct sample *sample, const struct vm_footprint *vm)
                                      .done = on_blockstats,
                                      .context = question};
     *guest = (struct guest){.sample = sample,
+                            .id = vm->id,
                             .slot = vm->slot,
                             .pid = vm->pid,
                             .read_bytes = METRIC_UNKNOWN,

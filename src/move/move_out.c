@@ -10,6 +10,7 @@
 #include "move/move_fit.h"
 #include "move/move_key.h"
 #include "move/move_link.h"
+#include "move/move_repair.h"
 #include "move/move_replica.h"
 #include "move/move_report.h"
 #include "move/move_state.h"
@@ -19,6 +20,7 @@
 #include "node/vms/ownership.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_fence.h"
+#include "vm/host/vm_read_errors.h"
 #include "vm/replica/vm_replica_move.h"
 
 enum {
@@ -43,6 +45,7 @@ struct move {
     struct vm_departure *departure; /* NULL: the VM is not here any more */
     struct node_move_tunnels tunnels;
     struct node_move_catching_up catching_up; /* of the present step */
+    struct node_move_repair repair;
     struct vm_adoption *adoption;
     struct vm_machine machine;
     struct os_timer timer, lease_timer;
@@ -94,6 +97,7 @@ static void save(struct move *move)
     if (state.record.live && !record->live)
         node_task_note(move->task, "The live move failed, so the VM is restarted.");
     node_move_tunnels_close(&move->tunnels);
+    node_move_repair_cancel(&move->repair);
     move->catching_up = (struct node_move_catching_up){0};
     if (move->departure != NULL)
         vm_departure_forbid_rounds(move->departure);
@@ -113,6 +117,8 @@ static void save(struct move *move)
 
 /* ---- layers ---- */
 
+static void on_unreadable(void *context, uint64_t offset);
+
 static enum ppn_error offer(struct move *move, enum node_move_key what, struct ppn_failure *failure)
 {
     uint32_t layer = move->core.record.layer;
@@ -120,7 +126,55 @@ static enum ppn_error offer(struct move *move, enum node_move_key what, struct p
     char path[VM_PATH_MAX + 1];
     uint32_t file = layer == 0 && move->stored.on_replica ? VM_LAYER_CHANGES : layer;
     vm_departure_path(move->departure, what == NODE_MOVE_PACK ? VM_LAYER_PACK : file, path);
-    return node_transfer_offer(move->flows->transfers, &key, &granted(move)->node, path, failure);
+    enum ppn_error error =
+        node_transfer_offer(move->flows->transfers, &key, &granted(move)->node, path, failure);
+    if (error == PPN_OK && what == NODE_MOVE_LAYER && file == 0)
+        node_transfer_on_unreadable(move->flows->transfers, &key, on_unreadable, move);
+    return error;
+}
+
+static void on_repaired(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+
+    if (failure != NULL)
+        (void)move_source_cancel(&move->core, failure);
+    os_timer_at(&move->timer, now(move));
+}
+
+static void offer_again(void *context, const struct ppn_failure *failure)
+{
+    struct ppn_failure own;
+
+    if (failure == NULL && offer(context, NODE_MOVE_LAYER, &own) != PPN_OK)
+        failure = &own;
+    on_repaired(context, failure);
+}
+
+static void on_unreadable(void *context, uint64_t offset)
+{
+    struct move *move = context;
+    const struct move_source *core = &move->core;
+
+    if (core->record.layer > 0 || core->working ||
+        (core->record.step != MOVE_STEP_COPY && core->record.step != MOVE_STEP_LAST))
+        return;
+    node_task_log_step(NODE_MOVE_KIND, "repair", &granted(move)->task);
+    node_move_repair_layer(&move->repair, offset, offer_again);
+}
+
+/* Known damage is repaired or accepted before anything is copied, because the damage record stays
+ * on this machine. Returns whether any repair is under way. */
+static bool repairs(struct move *move)
+{
+    const struct move_source *core = &move->core;
+
+    if (move->repair.done == NULL && core->record.step == MOVE_STEP_OFFER && core->saved &&
+        core->ending.code == PPN_OK && vm_awaits_repair(move->flows->host, &granted(move)->vm)) {
+        move->catching_up = (struct node_move_catching_up){0};
+        node_move_repair_known(&move->repair, on_repaired);
+    }
+    return move->repair.done != NULL;
 }
 
 static void withdraw(struct move *move)
@@ -382,6 +436,7 @@ static void close_move(void *work)
     os_timer_stop(&move->lease_timer);
     os_timer_stop(&move->timer);
     withdraw(move);
+    node_move_repair_cancel(&move->repair);
     vm_adoption_close(move->adoption);
     vm_departure_close(move->departure);
     node_move_tunnels_close(&move->tunnels);
@@ -555,7 +610,7 @@ static struct move_guest guest_of(struct move *move)
                                .wanted = move->stored.wanted,
                                .diverged = status.mirror_lost ||
                                            (status.merging && move->core.record.layer > 0),
-                               .catching_up = catch_up(move),
+                               .catching_up = repairs(move) || catch_up(move),
                                .overlay_bytes = status.top_bytes};
 }
 
@@ -629,6 +684,12 @@ static bool open_move(void *work, struct node_task *task, void *context)
         node_task_row(task) == LEFT;
     enum ppn_error error =
         vm_departure_open(flows->host, &granted(move)->vm, &move->departure, &failure);
+    move->repair = (struct node_move_repair){.work = {.host = flows->host,
+                                                      .task = task,
+                                                      .accept_damage = move->stored.accept_damage,
+                                                      .context = &move->repair},
+                                             .departure = move->departure,
+                                             .context = move};
     released |= error == PPN_ERROR_NOT_FOUND && node_move_went_on(flows->pool, granted(move));
     move_source_init(&move->core, &move->stored.record, released, now(move));
     if (error != PPN_OK)

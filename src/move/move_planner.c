@@ -192,6 +192,7 @@ static enum ppn_error begin_task(const struct node_flows *flows, const struct pp
         .grant = *grant,
         .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = params->may_restart},
         .named = !ppn_node_id_is_zero(&params->target),
+        .accept_damage = params->accept_damage,
         .wanted = plan->way != MOVE_WAY_STOPPED,
         .on_replica = on_replica};
     (void)snprintf(text, sizeof(text), "%s on %s",

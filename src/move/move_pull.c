@@ -87,6 +87,9 @@ static void on_file_progress(void *context, const struct node_pull_progress *pro
     on_progress(context, progress->done_bytes, progress->total_bytes);
 }
 
+/* The source decides when a move has stalled, and it may be repairing its disk for hours. */
+enum { PULL_PATIENCE_S = 24 * 3600 };
+
 static void pull_file(struct node_move_pull *pull, enum node_move_key what)
 {
     char path[VM_PATH_MAX + 1];
@@ -95,6 +98,7 @@ static void pull_file(struct node_move_pull *pull, enum node_move_key what)
     struct node_pull_config config = {.key = node_move_key(what, &pull->move->task, pull->layer),
                                       .from = pull->move->from,
                                       .path = path,
+                                      .patience = ppn_seconds(PULL_PATIENCE_S),
                                       .max_bytes = what == NODE_MOVE_PACK ? PACK_BYTES_MAX
                                                                           : layer_bytes_max(pull),
                                       .context = pull,

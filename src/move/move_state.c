@@ -30,6 +30,8 @@ json_t *node_move_state_json(const struct node_move_state *state)
         record->live, "may_restart", record->may_restart, "named", state->named, "wanted",
         state->wanted, "code", (int)record->failure.code, "reason", text, "revision",
         (json_int_t)state->revision, "point", state->on_replica ? point : NULL);
+    if (state->accept_damage)
+        (void)json_object_set_new(json, "accept_damage", json_true());
     return ppn_advice_set(json, "reason_advice", &record->failure.advice);
 }
 
@@ -54,6 +56,7 @@ bool node_move_state_read(const json_t *json, struct node_move_state *state)
         return false;
     state->on_replica = point != NULL;
     state->revision = (uint32_t)revision;
+    state->accept_damage = json_is_true(json_object_get(json, "accept_damage"));
     state->named = named != 0;
     state->wanted = wanted != 0;
     state->record = (struct move_source_record){.step = (enum move_step)step,

@@ -12,6 +12,7 @@ struct node_move_state {
     struct ppn_vm_grant grant;
     struct move_source_record record;
     bool named; /* the user named the target */
+    bool accept_damage;
     /* The VM's state when the step began. Its ports and wish to run may change during a task. */
     bool wanted;
     uint32_t revision;

@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
 #include "base/advice_json.h"
 #include "move/moves.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
+#include "node/api/passkey_check.h"
 
 /* The node that is asked serves this route, because it signs the permission for the move. */
 
@@ -31,6 +31,7 @@ static const struct api_field move_fields[] = {
     {API_BOOL(struct arguments, params.may_restart, "allow_restart")},
     {API_BOOL(struct arguments, params.may_rent, "allow_rented")},
     {API_BOOL(struct arguments, params.may_lose_usb, "allow_usb_loss")},
+    {API_BOOL(struct arguments, params.accept_damage, "accept_damage")},
     {API_TEXT(struct arguments, id_text, "id")},
     API_FIELDS_END};
 
@@ -107,23 +108,15 @@ static bool find(const struct node_call *call, struct node_vm *vm)
     return true;
 }
 
-/* The provider of a rented machine can read the VM. A plan, or a move at home, needs no passkey. */
-static bool lacks_passkey(const struct node_call *call, const struct node_vm *vm)
+/* The provider of a rented machine can read the VM, and accepting damage gives up data. */
+static bool needs_passkey(const struct node_call *call, const struct node_vm *vm)
 {
     const struct node_pool *pool = call->flows->pool;
     const struct arguments *arguments = call->arguments;
-    const struct api_actor actor = api_request_asker(call->request).actor;
     const struct ppn_node_id *target = &arguments->params.target;
-    struct node_device device;
     bool rents = ppn_node_id_is_zero(target) ? arguments->params.may_rent
                                              : node_move_rents(pool, &vm->node, target);
-    if (arguments->dry_run || !rents || actor.owner || strcmp(actor.via, "device") != 0)
-        return false;
-    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
-        if (device.may == ADMISSION_MAY_OWNER && strcmp(device.name, actor.who) == 0)
-            return true;
-    }
-    return false;
+    return !arguments->dry_run && (rents || arguments->params.accept_damage);
 }
 
 static void run_move(const struct node_call *call)
@@ -135,11 +128,8 @@ static void run_move(const struct node_call *call)
     char scratch[PPN_FINGERPRINT_TEXT];
     if (!find(call, &vm))
         return;
-    if (lacks_passkey(call, &vm)) {
-        api_reply_error(call->request, PPN_ERROR_SIGNATURE,
-                        "this needs the passkey of this device, at https://pool.ppn");
+    if (needs_passkey(call, &vm) && !node_call_require_passkey(call))
         return;
-    }
     struct waiter *waiter = malloc(sizeof(*waiter));
     if (waiter == NULL ||
         (arguments->dry_run ? node_move_plan(moves, &arguments->params, on_answer, waiter, &failure)

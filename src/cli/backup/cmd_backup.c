@@ -34,7 +34,9 @@ static int back_up(struct cli *cli, const struct cli_task *task, const struct cl
     if (code != CLI_OK)
         return code;
     return cli_task_run(cli, task, "/v1/backups",
-                        json_pack("{s:s, s:s}", "vm", vm, "place", location), NULL);
+                        json_pack("{s:s, s:s, s:O*}", "vm", vm, "place", location, "accept_damage",
+                                  json_object_get(cli->body, "accept_damage")),
+                        NULL);
 }
 
 static struct cli_repository repo = {.create = true};
@@ -46,6 +48,8 @@ static int run(struct cli *cli)
     repo.yes = task.yes;
     if (!cli_arguments(cli, !cli_schedule_given(&schedule), 1))
         return cli->exit;
+    if (cli_schedule_given(&schedule) && json_object_get(cli->body, "accept_damage") != NULL)
+        return cli_usage(cli, "--accept-damage applies to a single backup, not to the schedule");
     if (cli_schedule_given(&schedule))
         return cli_finish(cli_schedule_run(cli, &schedule, cli->args[0], &repo));
     return back_up(cli, &task, &repo, cli->args[0]);
@@ -60,6 +64,8 @@ static const struct cli_option options[] = {
      .flag = &repo.system_disk},
     {"--new-keys", "replace the stored keys of a server or the stored password of a share",
      .flag = &repo.new_keys},
+    {"--accept-damage", "continue without unreadable data that cannot be repaired",
+     .key = "accept_damage", .json = "true"},
     {"--every day",
      "schedule backups of all VMs at this interval: hour, day, week, 6h, 2d and so on; do not name "
      "a VM",

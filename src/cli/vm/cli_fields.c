@@ -106,7 +106,7 @@ const struct cli_option cli_clone_options[] = {
      .complete = "kvm kvm+sandbox"},
     {"--allow-emulation",
      "allow the VM to run without KVM; emulation is slow and does not isolate the VM from its host",
-     CLI_FIELD("allow_emulation")},
+     CLI_FIELD("allow_emulation"), .alias = "a"},
     {.include = cli_change_options, .hidden = true},
     {0}};
 

@@ -19,6 +19,8 @@ static int run(struct cli *cli)
 static const struct cli_option options[] = {
     {"--snapshot NAME", "clone this snapshot instead of the current state", .key = "snapshot",
      .error = "--snapshot: that is no name"},
+    {"--accept-damage", "continue without unreadable data that cannot be repaired",
+     .key = "accept_damage", .json = "true"},
     {.include = cli_clone_options},
     CLI_DETACH_OPTIONS(&task),
     {0}};

@@ -228,6 +228,7 @@ static int export_vm(struct export *export, const char *vm, const char *snapshot
     json_auto_t *body = json_pack("{s:s*}", "snapshot", snapshot), *finished = NULL;
     if (body == NULL)
         return cli_usage(export->cli, "--snapshot: that is no name");
+    (void)json_object_update(body, export->cli->body);
     clone_link_open(&export->link, export->cli, body);
     int code = CLI_OK;
     if (written(export, export_file_create(&export->out)))
@@ -254,6 +255,8 @@ static int run(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"--snapshot NAME", "export this snapshot instead of the current state", .text = &snapshot},
+    {"--accept-damage", "continue without unreadable data that cannot be repaired",
+     .key = "accept_damage", .json = "true"},
     {"--yes", "overwrite FILE without asking", .flag = &yes},
     {0}};
 

@@ -6,7 +6,7 @@
 struct wish {
     struct cli_task task;
     const char *node; /* NULL: placement chooses */
-    bool dry_run, restart;
+    bool dry_run, restart, accept_damage;
 };
 
 static int begin(struct cli *cli, const struct wish *wish, const char *target, const json_t *plan)
@@ -29,6 +29,8 @@ static int begin(struct cli *cli, const struct wish *wish, const char *target, c
                              "allow_restart", restarts);
     if (cli_flag(plan, "loses_usb")) /* an older daemon refuses the field */
         (void)json_object_set_new(body, "allow_usb_loss", json_true());
+    if (wish->accept_damage)
+        (void)json_object_set_new(body, "accept_damage", json_true());
     return cli_task_run(cli, &wish->task, target, body, NULL);
 }
 
@@ -67,6 +69,8 @@ static const struct cli_option options[] = {
      "instead of migrating live, copy the disk while the VM runs, then restart the VM on the new "
      "machine",
      .flag = &wish.restart},
+    {"--accept-damage", "continue without unreadable data that cannot be repaired",
+     .flag = &wish.accept_damage},
     CLI_TASK_OPTIONS(&wish.task),
     {0}};
 

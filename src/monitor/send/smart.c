@@ -76,10 +76,15 @@ static const char *state_of(const json_t *answer, char cause[static CAUSE_MAX])
     const json_t *passed = inner(answer, "smart_status", "passed");
     const json_t *warning = inner(answer, "nvme_smart_health_information_log", "critical_warning");
     json_int_t sectors = unreadable_sectors(answer);
+    json_int_t media_errors =
+        json_integer_value(inner(answer, "nvme_smart_health_information_log", "media_errors"));
     if (json_is_false(passed) && json_integer_value(warning) != NVME_TOO_HOT)
         (void)snprintf(cause, CAUSE_MAX, "it expects to fail soon");
     else if (sectors > 0)
         (void)snprintf(cause, CAUSE_MAX, "it cannot read %lld of its sectors", (long long)sectors);
+    else if (media_errors > 0)
+        (void)snprintf(cause, CAUSE_MAX, "it reports %lld media error%s", (long long)media_errors,
+                       media_errors > 1 ? "s" : "");
     else
         return json_is_boolean(passed) ? "good" : NULL;
     return "failing";

@@ -41,13 +41,16 @@ static void failure_fields(struct wire_codec *c, struct ppn_failure *failure)
 
 static void params_fields(struct wire_codec *c, struct move_params *params)
 {
-    wire_array(c, params->may_lose_usb ? 5 : 4);
+    uint32_t optional = params->accept_damage ? 2 : params->may_lose_usb;
+    wire_array(c, 4 + optional);
     wire_bytes(c, params->vm.bytes, PPN_REQUEST_ID_SIZE);
     wire_bytes(c, params->target.bytes, PPN_ID_SIZE);
     wire_bool(c, &params->restart);
     wire_bool(c, &params->may_restart);
-    if (wire_reads(c) ? wire_more(c) : params->may_lose_usb)
+    if (wire_reads(c) ? wire_more(c) : optional >= 1)
         wire_bool(c, &params->may_lose_usb);
+    if (wire_reads(c) ? wire_more(c) : optional >= 2)
+        wire_bool(c, &params->accept_damage);
     wire_end(c);
 }
 

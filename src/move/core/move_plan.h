@@ -36,5 +36,6 @@ struct move_params {
     bool restart;              /* do not move it live */
     bool may_restart;          /* the user agrees that a running guest may be restarted */
     bool may_lose_usb;         /* and that it leaves USB devices behind */
+    bool accept_damage;        /* and that unreadable data without a good copy is given up */
     bool may_rent; /* placement may choose a rented machine; only the asked node reads this */
 };

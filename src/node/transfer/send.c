@@ -21,6 +21,7 @@ enum { STAT_BLOCK = 512, GONE_S = 60 };
 struct send {
     struct node_transfer_job job;
     char path[OS_PATH_MAX];
+    node_send_unreadable_fn *unreadable;
     /* The rest is the thread's. */
     struct os_tcp tcp;
     struct node_pacer pacer;
@@ -28,6 +29,8 @@ struct send {
     struct transfer_frame head; /* FILE */
     enum ppn_error refusal;     /* what is wrong with the file; STALE: it does not exist */
     struct transfer_chunk chunk;
+    bool read_failed;
+    uint64_t read_offset;
 };
 
 static bool go_on(void *context)
@@ -87,8 +90,10 @@ static enum ppn_error read_next(struct send *send, uint64_t first, uint64_t most
         if (*zeros == most)
             return PPN_OK;
         size_t length = transfer_chunk_length(send->head.file_bytes, index);
-        if (os_sparse_read(send->file, index * TRANSFER_CHUNK_SIZE, send->chunk.bytes, length) != 0)
-            return refuse(send, PPN_ERROR_IO);
+        send->read_offset = index * TRANSFER_CHUNK_SIZE;
+        send->read_failed = os_sparse_read(send->file, send->read_offset, send->chunk.bytes, length);
+        if (send->read_failed)
+            return send->unreadable != NULL ? PPN_ERROR_IO : refuse(send, PPN_ERROR_IO);
         transfer_chunk_pack(&send->chunk, length);
         if (send->chunk.blocks != 0)
             return PPN_OK;
@@ -164,6 +169,9 @@ static void on_done(void *context, bool cancelled)
     if (send->refusal != PPN_OK)
         ppn_log(PPN_LOG_WARN, "transfer-unsent", "file=\"%s\" cause=\"%s\"", send->path,
                 send->refusal == PPN_ERROR_STALE ? "it is gone" : ppn_error_text(send->refusal));
+    /* A stopped send no longer belongs to the offer: another may have delivered the file. */
+    if (send->read_failed && send->unreadable != NULL && !send->job.stop)
+        send->unreadable(send->job.jobs, &send->job.key, send->read_offset);
     os_tcp_abort(&send->tcp);
     node_transfer_job_join(&send->job);
     node_transfer_job_remove(&send->job);
@@ -188,7 +196,8 @@ void node_send_stop(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
 }
 
 enum ppn_error node_send_start(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
-                               const struct ppn_node_id *peer, const char *path, int fd)
+                               const struct ppn_node_id *peer, const char *path, int fd,
+                               node_send_unreadable_fn *unreadable)
 {
     uint32_t count = 0;
     node_send_stop(jobs, key, peer); /* a member that dials again has lost its connection */
@@ -199,6 +208,7 @@ enum ppn_error node_send_start(struct node_transfer_jobs *jobs, const struct ppn
         return PPN_ERROR_BUSY;
     send->job = (struct node_transfer_job){.kind = &kind, .key = *key, .peer = *peer};
     send->tcp = (struct os_tcp){fd, ppn_seconds(NODE_SEND_PATIENCE_S), go_on, send};
+    send->unreadable = unreadable;
     (void)ppn_text_copy(send->path, sizeof(send->path), path);
     node_transfer_job_add(jobs, &send->job);
     if (node_transfer_job_run(&send->job, work, on_done, NULL) == PPN_OK)

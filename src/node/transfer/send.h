@@ -10,9 +10,14 @@ enum {
     NODE_SEND_PATIENCE_S = 600    /* for a receiver that is there, but busy with its disk */
 };
 
-/* Takes `fd` if it succeeds. BUSY: too many are running. */
+/* Gets a read error, which is then not reported to the peer. */
+typedef void node_send_unreadable_fn(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
+                                     uint64_t offset);
+
+/* Takes `fd` if it succeeds. `unreadable` may be NULL. BUSY: too many are running. */
 enum ppn_error node_send_start(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
-                               const struct ppn_node_id *peer, const char *path, int fd) PPN_CHECK;
+                               const struct ppn_node_id *peer, const char *path, int fd,
+                               node_send_unreadable_fn *unreadable) PPN_CHECK;
 /* Ends the sends of this key to a member; `peer` NULL: to all members. */
 void node_send_stop(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
                     const struct ppn_node_id *peer);

@@ -16,6 +16,8 @@ struct offer {
     struct ppn_hash key;
     struct ppn_node_id to;
     struct offer *next;
+    node_transfer_unreadable_fn *unreadable;
+    void *context;
     char path[];
 };
 
@@ -75,11 +77,31 @@ enum ppn_error node_transfer_offer(struct node_transfers *transfers, const struc
     offer = malloc(sizeof(*offer) + size);
     if (offer == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    *offer = (struct offer){*key, *to, transfers->offers};
+    *offer = (struct offer){.key = *key, .to = *to, .next = transfers->offers};
     memcpy(offer->path, path, size);
     transfers->offers = offer;
     transfers->offer_count++;
     return PPN_OK;
+}
+
+void node_transfer_on_unreadable(struct node_transfers *transfers, const struct ppn_hash *key,
+                                 node_transfer_unreadable_fn *unreadable, void *context)
+{
+    struct offer *offer = *find_offer(transfers, key);
+
+    offer->unreadable = unreadable;
+    offer->context = context;
+}
+
+/* The offer exists, because withdrawing it stops its sends. */
+static void on_unreadable(struct node_transfer_jobs *jobs, const struct ppn_hash *key,
+                          uint64_t offset)
+{
+    struct node_transfers *transfers = (struct node_transfers *)jobs;
+    struct offer offer = **find_offer(transfers, key);
+
+    node_transfer_withdraw(transfers, key);
+    offer.unreadable(offer.context, offset);
 }
 
 static enum ppn_error take_pull(struct node_transfers *transfers, const struct ppn_hash *key,
@@ -88,10 +110,11 @@ static enum ppn_error take_pull(struct node_transfers *transfers, const struct p
     const struct offer *offer = *find_offer(transfers, key);
     char path[OS_PATH_MAX];
     if (offer != NULL && ppn_node_id_equal(&offer->to, peer))
-        return node_send_start(&transfers->jobs, key, peer, offer->path, fd);
+        return node_send_start(&transfers->jobs, key, peer, offer->path, fd,
+                               offer->unreadable != NULL ? on_unreadable : NULL);
     if (transfers->find != NULL &&
         transfers->find(transfers->find_context, key, path, sizeof(path)))
-        return node_send_start(&transfers->jobs, key, peer, path, fd);
+        return node_send_start(&transfers->jobs, key, peer, path, fd, NULL);
     return PPN_ERROR_NOT_FOUND;
 }
 

@@ -339,6 +339,8 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
         judge_app(&t);
         judge_update(&t);
         judge_usb(&t);
+        if (info->status.damage.read_error && !info->status.damage.metadata)
+            PROBLEM_ADD_ROW(list, PROBLEM_READ_ERROR, &t.subject, node->subject.name);
         judge_copy(&t);
         judge_sync(&t);
         t.unknown |= problem_judge_guest(list, &t.subject, node, vm);

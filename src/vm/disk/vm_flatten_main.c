@@ -65,7 +65,7 @@ static uint64_t open_snapshot(void)
 static void read_disk(uint64_t index, size_t size)
 {
     if (!vm_chain_read(chain, 0, index * CLUSTER, cluster, size))
-        finish(PPN_ERROR_IO, "the disk is damaged, or cannot be read");
+        finish(PPN_ERROR_CORRUPT, "the disk is damaged, or cannot be read");
 }
 
 /* ---- the map ---- */
@@ -232,7 +232,7 @@ static bool serve_read(void *context, uint64_t offset, uint8_t *bytes, size_t si
     (void)context;
     (void)open_snapshot();
     if (!whole)
-        finish(PPN_ERROR_IO, "the disk is damaged, or cannot be read");
+        finish(PPN_ERROR_CORRUPT, "the disk is damaged, or cannot be read");
     return true;
 }
 

@@ -12,9 +12,12 @@
 
 #include "os/os_file.h"
 #include "vm/disk/vm_snapshots.h"
+#include "vm/job/vm_helper.h"
+#include "vm/qemu/vm_output.h"
+#include "vm/sectors/sectors_protocol.h"
 
-enum { WORK_S = 24 * 3600 }; /* the comparison reads both disks */
-enum layer { OVERLAY, DISK, IMAGE, FETCHED };
+enum { WORK_S = 24 * 3600 };
+enum layer { OVERLAY, DISK, IMAGE };
 
 struct files {
     char overlay[OS_PATH_MAX], disk[OS_PATH_MAX], fetched[OS_PATH_MAX];
@@ -52,55 +55,70 @@ static bool set_layers(struct vm_script *script, const struct vm_hold *hold, str
     return true;
 }
 
-void vm_fetched_make_overlay(struct vm_script *script, uint64_t disk_bytes)
+static void stop_comparing(struct vm_script *script)
 {
-    struct files files;
-    char size[sizeof("18446744073709551615")];
-    name_files(script, &files);
-    (void)snprintf(size, sizeof(size), "%" PRIu64, disk_bytes);
-    (void)!os_file_remove(files.overlay, NULL); /* else the open fails */
-    int fd = open(files.overlay, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        vm_script_fail(script, os_errno(errno), "%s: %s", files.overlay, strerror(errno));
-        return;
+    vm_helper_cancel(script->helper);
+    script->helper = NULL;
+}
+
+static void on_compared(void *context, const void *bytes, const struct ppn_failure *failure,
+                        const char *words)
+{
+    struct vm_script *script = context;
+    struct sectors_answer answer = {0};
+    struct ppn_failure cause;
+
+    script->helper = NULL;
+    script->exit_code = failure != NULL ? -1 : 0;
+    if (failure == NULL)
+        memcpy(&answer, bytes, sizeof(answer));
+    if (answer.error != PPN_OK) {
+        (void)vm_output_fail(&cause, PPN_ERROR_IO, SECTORS_PROGRAM, words);
+        failure = &cause;
     }
-    struct vm_img_config config = {
-        .arguments = VM_IMG_ARGUMENTS("create", "-q", "-f", "qcow2", VM_IMG_OUTPUT, size),
-        .output_fd = fd,
-        .timeout = ppn_seconds(WORK_S)};
-    vm_script_img_now(script, &config);
-    close(fd);
+    vm_script_resume(script, failure);
 }
 
-/* It takes `backing`. */
-static json_t *node_of(const struct vm_img_config *config, uint32_t layer, json_t *backing)
+void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold, uint64_t disk_bytes)
 {
-    enum image_format format = config->layers[layer].format;
-    json_t *node =
-        json_pack("{s:s, s:o, s:O*}", "driver", image_format_name(format), "file",
-                  vm_img_layer_file(layer), "backing", format == IMAGE_QCOW2 ? backing : NULL);
-    json_decref(backing);
-    return node;
-}
-
-void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold)
-{
-    struct files files;
-    struct vm_img_config config = {0};
-    if (!set_layers(script, hold, &files, &config))
+    struct files files = {0};
+    struct vm_img_config layers = {0};
+    struct ppn_failure failure = {0};
+    if (!set_layers(script, hold, &files, &layers))
         return;
-    uint32_t fetched = config.layer_count++;
-    config.layers[fetched] = (struct vm_img_layer){files.fetched, IMAGE_QCOW2, false, 0};
-    json_t *image = fetched == FETCHED ? node_of(&config, IMAGE, json_null()) : json_null();
-    char *present = vm_img_name(node_of(&config, DISK, image));
-    char *wanted = vm_img_name(node_of(&config, OVERLAY, node_of(&config, fetched, json_null())));
-    config.arguments = VM_IMG_ARGUMENTS("rebase", "-q", "-b", present, "-F", "qcow2", wanted);
-    if (present != NULL && wanted != NULL)
-        vm_script_img_now(script, &config);
+
+    struct sectors_request request = {.protocol = SECTORS_PROTOCOL,
+                                      .compares = true,
+                                      .disk_bytes = disk_bytes,
+                                      .formats = {IMAGE_QCOW2, files.image.format},
+                                      .layer_count = layers.layer_count - DISK};
+    request.cluster_bytes = vm_hold_record(hold)->config.demand.encrypted
+                                ? SECTORS_CLUSTER_ENCRYPTED
+                                : SECTORS_CLUSTER_PLAIN;
+    struct os_child_config child = {.input = ppn_slice(&request, sizeof(request))};
+
+    /* In the order of their descriptors, from SECTORS_FD_OUTPUT on. */
+    const char *paths[] = {files.overlay, files.fetched, files.disk,
+                           layers.layers[IMAGE].path, NULL};
+    (void)!os_file_remove(files.overlay, NULL); /* else the open fails */
+    for (int i = 0; paths[i] != NULL && !failure.code; i++) {
+        int flags = i == 0 ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY | O_NONBLOCK;
+        int fd = open(paths[i], flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+        if (fd < 0)
+            (void)os_fail(&failure, "%s", paths[i]);
+        else
+            child.fds[child.fd_count++] = (struct os_child_fd){fd, SECTORS_FD_OUTPUT + i};
+    }
+
+    struct vm_helper_config config = {script->loop, SECTORS_PROGRAM, sizeof(struct sectors_answer),
+                                      on_compared, script};
+    if (failure.code || vm_helper_run(&config, &child, &script->helper, &failure))
+        vm_script_fail_with(script, &failure);
     else
-        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
-    free(present);
-    free(wanted);
+        vm_script_suspend(script, stop_comparing);
+
+    for (size_t i = 0; i < child.fd_count; i++)
+        close(child.fds[i].fd);
 }
 
 void vm_fetched_commit(struct vm_script *script, const struct vm_hold *hold, uint64_t reserve_bytes)

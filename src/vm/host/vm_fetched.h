@@ -4,9 +4,9 @@
 /* Makes the disk of a held VM that is off equal to the one in its VM_FETCHED_FOLDER. It writes only
  * what differs, so the snapshot of the state before goes on sharing all the rest.
  *
- * An empty overlay is put on the fetched disk. `qemu-img rebase` moves it onto the VM's disk, which
- * fills it with the differences, and `qemu-img commit` writes those into that disk. This can be
- * repeated from any state of the disk. Ciphertext is treated as any data, so it needs no key.
+ * ppn-sectors writes the clusters that differ, or that cannot be read from the VM's disk, to an
+ * overlay, and `qemu-img commit` writes those into that disk. This can be repeated from any state
+ * of the disk. Ciphertext is treated as any data, so it needs no key.
  *
  * Each function is an operation of a script whose directory is the VM's folder. */
 
@@ -16,8 +16,7 @@
 /* The overlay. If the differences themselves were fetched, only the commit is needed. */
 #define VM_FETCHED_CHANGES "changes.qcow2"
 
-void vm_fetched_make_overlay(struct vm_script *script, uint64_t disk_bytes);
-void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold);
+void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold, uint64_t disk_bytes);
 /* NO_SPACE, before the disk changes, unless `reserve_bytes` stay free. */
 void vm_fetched_commit(struct vm_script *script, const struct vm_hold *hold,
                        uint64_t reserve_bytes);

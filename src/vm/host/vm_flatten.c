@@ -13,10 +13,13 @@
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_read_errors.h"
 #include "vm/job/vm_helper.h"
 #include "vm/qemu/vm_output.h"
 
 struct vm_flatten {
+    struct vm_host *host;
+    struct ppn_request_id vm;
     struct os_loop *loop;
     struct vm_flatten_request request;
     int map, disk, base;
@@ -92,7 +95,8 @@ enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id
     struct vm_flatten *flat = malloc(sizeof(*flat));
     if (!flat)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    *flat = (struct vm_flatten){.loop = host->loop, .map = -1, .disk = -1, .base = -1};
+    *flat = (struct vm_flatten){
+        .host = host, .vm = *vm, .loop = host->loop, .map = -1, .disk = -1, .base = -1};
     /* A new file, because the program of the last daemon may still write to the old one. */
     enum ppn_error error = create ? os_file_remove(map, failure) : PPN_OK;
     if (!error && map)
@@ -143,6 +147,10 @@ static void on_end(void *context, const void *bytes, const struct ppn_failure *f
             (void)vm_output_fail(&cause,
                                  answer.error == PPN_ERROR_CLOSED ? PPN_ERROR_CLOSED : PPN_ERROR_IO,
                                  "ppn-flatten", words);
+    }
+    if (answer.error == PPN_ERROR_CORRUPT) {
+        cause.advice.cause = PPN_CAUSE_READ_ERROR;
+        vm_read_error_report(flat->host, &flat->vm);
     }
     flat->done(flat->context, &(struct vm_flatten_result){answer.size_bytes, answer.hash},
                cause.code ? &cause : NULL);

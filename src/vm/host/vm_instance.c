@@ -20,6 +20,7 @@
 #include "vm/qemu/vm_tpm.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_damage.h"
+#include "vm/host/vm_read_errors.h"
 
 static void forget_process(struct vm_instance *instance)
 {
@@ -193,6 +194,7 @@ static void connect_qmp(struct vm_instance *instance)
                                                   .on_app = on_app,
                                                   .on_hardware = on_hardware,
                                                   .on_disk_counters = on_disk_counters,
+                                                  .on_read_error = vm_read_error_event,
                                                   .on_guest_off = on_guest_off,
                                                   .on_guest_reset = on_guest_reset,
                                                   .on_corrupt = on_corrupt,

@@ -217,19 +217,12 @@ static void check_image(struct vm_script *script)
 
 /* ---- a disk from a backup ---- */
 
-static void make_overlay(struct vm_script *script)
+static void compare(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
     uint64_t bytes = op->plan.disk_bytes;
     if (!op->request.has_changes)
-        vm_fetched_make_overlay(script, bytes > op->file_bytes ? bytes : op->file_bytes);
-}
-
-static void compare(struct vm_script *script)
-{
-    const struct vm_snapshot_op *op = script->owner;
-    if (!op->request.has_changes)
-        vm_fetched_compare(script, op->hold);
+        vm_fetched_compare(script, op->hold, bytes > op->file_bytes ? bytes : op->file_bytes);
 }
 
 static void commit(struct vm_script *script)
@@ -289,7 +282,7 @@ static vm_script_step *const actions[][5] = {
     [VM_SNAPSHOT_DO_DELETE] = {delete_snapshot},
     [VM_SNAPSHOT_DO_APPLY] = {drop_bitmaps, run_img},
     [VM_SNAPSHOT_DO_GROW] = {run_img},
-    [VM_SNAPSHOT_DO_APPLY_FETCHED] = {drop_bitmaps, make_overlay, compare, commit},
+    [VM_SNAPSHOT_DO_APPLY_FETCHED] = {drop_bitmaps, compare, commit},
 };
 
 static void await_guest(struct vm_script *script)

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_child.h"
 
 enum { QUOTE_MAX = 160 };
@@ -18,6 +19,8 @@ enum ppn_error vm_output_fail(struct ppn_failure *failure, enum ppn_error code, 
         if (words[i] < ' ' || words[i] > '~')
             quote[i] = '?';
     }
+    if (!full && strstr(words, "read") && strstr(words, "Input/output error"))
+        return ppn_fail_with(failure, code, PPN_CAUSE(READ_ERROR), "%s: %s", who, quote);
     return ppn_fail(failure, full ? PPN_ERROR_NO_SPACE : code, "%s: %s", who, quote);
 }
 

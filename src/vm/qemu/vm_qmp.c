@@ -183,6 +183,9 @@ static void on_event(struct vm_qmp *qmp)
     if (!strcmp(message->word, "SHUTDOWN")) {
         if (message->guest)
             qmp->handler->on_guest_off(qmp->context);
+    } else if (!strcmp(message->word, "BLOCK_IO_ERROR")) {
+        if (message->reads && qmp->handler->on_read_error)
+            qmp->handler->on_read_error(qmp->context);
     } else if (!strcmp(message->word, "RESET")) {
         vm_qmp_disk_counters(qmp);
         if (message->guest)

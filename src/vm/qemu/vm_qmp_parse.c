@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/id.h"
+#include "base/json.h"
 #include "base/name.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_qmp.h"
@@ -25,6 +26,7 @@ static void parse_event(const json_t *root, const json_t *name, struct vm_qmp_me
     if (!strcmp(message->word, "BLOCK_IMAGE_CORRUPTED"))
         copy(message->device, sizeof(message->device), json_object_get(data, "node-name"));
     message->guest = json_is_true(json_object_get(data, "guest"));
+    message->reads = strcmp(ppn_json_text(data, "operation"), "read") == 0;
 }
 
 /* One disk of query-blockstats. */

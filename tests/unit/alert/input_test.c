@@ -78,6 +78,20 @@ static enum alert_verdict judge(const char *quoted, json_t **report)
     "{'smart_status':{'passed':false},"                                                            \
     "'nvme_smart_health_information_log':{'critical_warning':" warning "}}"
 
+#define MEDIA_ERRORS(count)                                                                        \
+    "{'smart_status':{'passed':true},'nvme_smart_health_information_log':{'media_errors':" count "}}"
+
+Test(smart, media_errors_count_although_the_disk_passes_its_own_assessment)
+{
+    json_t *report = NULL;
+
+    cr_expect_eq(judge(MEDIA_ERRORS("0"), &report), ALERT_GOOD);
+    cr_expect_eq(judge(MEDIA_ERRORS("3"), &report), ALERT_BAD);
+    struct alert_disks disks = alert_disks_of(report);
+    cr_expect(strstr(disks.note, "it reports 3 media errors"));
+    json_decref(report);
+}
+
 Test(smart, a_verdict_lasts_until_the_disk_gives_another)
 {
     static const char asleep[] = "{'smartctl':{'exit_status':3}}";

@@ -403,6 +403,12 @@ Test(judge, damage_is_reported_with_the_owners_options)
     cr_expect_eq(RAISED("disk-damaged")->advice.next.action, PPN_ACTION_RESTORE);
 }
 
+Test(judge, a_read_error_is_a_problem_before_its_place_is_known)
+{
+    WITH(info.status.damage.read_error = true);
+    cr_expect(RAISED("read-error"));
+}
+
 Test(judge, a_usb_device_that_the_guest_lacks)
 {
     WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));

@@ -9,6 +9,7 @@ import { useForm, useTask } from "../shared/hooks";
 import { checkedName, freeName } from "../shared/names";
 import { SizeFields } from "../shared/SizeFields";
 import { sizeChanges, typedSize } from "../shared/sizes";
+import { useAcceptLoss } from "./AcceptLoss";
 import type { VmDialog } from "./Power";
 import { useSnapshots } from "./Snapshots";
 import { growthText, isOn } from "./words";
@@ -55,8 +56,10 @@ export function Clone({ vm, onClose }: VmDialog) {
   const { form, set, bind } = useForm({ name: freeName(`${vm.name}-clone`, usePool().vms), snapshot: "", start: true });
   const snapshots = useSnapshots(vm).data?.snapshots ?? [];
   const { task, run, leadTo } = useTask();
+  const loss = useAcceptLoss();
   const clone = async () => {
-    await run(path`/v1/vms/${vm.id}/clone`, { name: checkedName(form.name), snapshot: form.snapshot || undefined, stopped: !form.start });
+    const body = { name: checkedName(form.name), snapshot: form.snapshot || undefined, stopped: !form.start };
+    await loss.attempt((consent) => run(path`/v1/vms/${vm.id}/clone`, { ...body, ...consent }));
     leadTo("vms", form.name.trim());
   };
   return (
@@ -81,6 +84,7 @@ export function Clone({ vm, onClose }: VmDialog) {
         checked={form.start}
         onChange={set("start")}
       />
+      {loss.field}
       <TaskProgress task={task} />
     </FormDialog>
   );

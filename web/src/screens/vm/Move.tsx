@@ -7,6 +7,7 @@ import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { ErrorNote, FormDialog, Loading, Note, Prose, Select, TaskProgress, toast } from "../../ui";
 import { machineOptions, useTask } from "../shared/hooks";
+import { useAcceptLoss } from "./AcceptLoss";
 import type { VmDialog } from "./Power";
 
 interface Plan {
@@ -51,10 +52,12 @@ export function Move({ vm, onClose }: VmDialog) {
   const others = usePool().machines.filter((machine) => machine.name !== from && runsVms(machine));
   const url = path`/v1/vms/${vm.id}/move`;
   const { task, run } = useTask();
+  const loss = useAcceptLoss();
   const { data: plan, error } = useLoad(`plan:${node}`, (signal) => askPlan(url, node, signal));
   const move = async () => {
     if (plan === undefined) return;
-    await run(url, { node: plan.to, allow_restart: plan.way === "restart", allow_usb_loss: plan.loses_usb === true || undefined });
+    const body = { node: plan.to, allow_restart: plan.way === "restart", allow_usb_loss: plan.loses_usb === true || undefined };
+    await loss.attempt((consent) => run(url, { ...body, ...consent }));
     toast(`Moved ${vm.name} to ${plan.to}.`);
   };
   return (
@@ -86,6 +89,7 @@ export function Move({ vm, onClose }: VmDialog) {
           ))}
         </Note>
       )}
+      {loss.field}
       <TaskProgress task={task} />
     </FormDialog>
   );

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Lets a task that reads a VM's disk wait for a repair, or scan for bad sectors. What was repaired
+ * or given up goes into the task's notes. */
+
+#include "vm/host/vm_sector_scan.h"
+
+struct node_task;
+
+struct node_task_repair {
+    /* Set by the owner, who zeroes the rest. */
+    struct vm_host *host;
+    struct node_task *task;
+    bool accept_damage;
+    void *context;
+
+    void (*done)(void *context, const struct ppn_failure *failure);
+    struct vm_scrub_waiter *waiter;
+    struct vm_sector_scan scan;
+};
+
+/* One of these two runs at a time. `done` is called once, perhaps before they return. The first
+ * repairs what the damage record lists, and needs a VM that allows rounds (vm_increment.h). */
+void node_task_repair_disk(struct node_task_repair *repair,
+                           void (*done)(void *context, const struct ppn_failure *failure));
+void node_task_repair_scan(struct node_task_repair *repair, uint64_t from, const char *tag,
+                           void (*done)(void *context, const struct ppn_failure *failure));
+/* `done` is not called. Returns whether anything was running. */
+bool node_task_repair_cancel(struct node_task_repair *repair);

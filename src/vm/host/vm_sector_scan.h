@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Scans disk.qcow2 for bad sectors. A scrub repairs only what the guest sees, but a move copies the
+ * whole file, and an export may read a snapshot.
+ *
+ *   the sector holds          then
+ *   data of the current disk  it enters the damage record, and the caller waits for the repair
+ *   nothing                   it becomes a hole, unless only one snapshot is scanned
+ *   data of snapshots only    the scan fails; with `accept_damage` it becomes a hole
+ *   metadata                  the scan fails
+ *
+ * Only sectors that cannot be read are ever changed, so a scan may be interrupted and repeated. */
+
+#include "vm/sectors/sectors_protocol.h"
+
+#include "base/id.h"
+
+struct vm_host;
+
+struct vm_sector_scan {
+    /* Set by the caller, who zeroes the rest. */
+    struct vm_host *host;
+    struct ppn_request_id vm;
+    uint64_t from; /* an offset in the file */
+    /* The only snapshot that matters, which a hold must keep from being removed. With "" all of the
+     * file matters, and nothing may write to it. */
+    char tag[SECTOR_TAG];
+    bool accept_damage;
+    /* Called once from the loop. `failure` is NULL at success. */
+    void (*done)(void *context, const struct ppn_failure *failure);
+    void *context;
+
+    uint64_t disk_sectors, snapshot_sectors;
+    char lost[PPN_FAILURE_TEXT_MAX]; /* names the sectors of snapshots, or is "" */
+    struct vm_helper *helper;
+};
+
+enum ppn_error vm_sector_scan_begin(struct vm_sector_scan *scan,
+                                    struct ppn_failure *failure) PPN_CHECK;
+/* `done` is not called. The scan need not be running. */
+void vm_sector_scan_cancel(struct vm_sector_scan *scan);

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#include "unpack/confine.h"
+#include "vm/job/vm_helper_child.h"
+#include "vm/sectors/sectors_protocol.h"
+
+int main(int argc, char **argv)
+{
+    struct sectors_request request;
+    struct sectors_answer answer = {0};
+    struct ppn_failure failure = {0};
+    (void)argv;
+
+    vm_helper_begin(argc, &request, sizeof(request), SECTORS_PROTOCOL);
+    unpack_confine();
+
+    answer.error = request.compares ? sectors_compare(&request, &failure)
+                                    : sectors_scan(&request, &answer, &failure);
+    vm_helper_finish(&answer, sizeof(answer), failure.text);
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* How the daemon talks to ppn-sectors (vm/job/vm_helper.h), which reads disks that may have bad
+ * sectors. It scans a disk's file for them (vm/host/vm_sector_scan.h), or compares a disk with one
+ * from a backup (vm/host/vm_fetched.h). */
+
+#include "base/error.h"
+#include "vm/sectors/sector_owner.h"
+
+#define SECTORS_PROGRAM "ppn-sectors"
+
+enum { SECTORS_PROTOCOL = 1, SECTORS_PER_RUN = 100, SECTORS_RUN_S = 20 };
+enum { SECTORS_FD_OUTPUT = 3, SECTORS_FD_FETCHED, SECTORS_FD_DISK, SECTORS_FD_BASE };
+/* The largest clusters of plain and of encrypted disks. A comparison lists whole clusters, because
+ * QEMU reads the rest of a cluster that a snapshot shares before it writes a part of it. */
+enum { SECTORS_CLUSTER_PLAIN = 128 * 1024, SECTORS_CLUSTER_ENCRYPTED = 512 * 1024 };
+
+struct sectors_request {
+    uint32_t protocol;
+    bool compares;
+
+    /* For a scan. */
+    uint64_t from;
+    char tag[SECTOR_TAG];
+    bool clears_unused, clears_snapshots;
+
+    /* For a comparison. */
+    uint64_t disk_bytes;
+    uint32_t cluster_bytes;
+    uint32_t formats[2], layer_count; /* of the disk and its base image */
+};
+
+struct sectors_answer {
+    uint64_t error; /* CORRUPT: the metadata is unreadable. The message is on standard error */
+    uint64_t next;  /* where the scan continues; 0: it has ended */
+    uint64_t disk_count, disk_offsets[SECTORS_PER_RUN];
+    uint64_t unused_count;
+    uint64_t snapshot_count, snapshot_offset; /* the offset and the tag are those of the first */
+    uint8_t tag[SECTOR_TAG];
+};
+
+/* The two halves of the program. */
+enum ppn_error sectors_scan(const struct sectors_request *request, struct sectors_answer *answer,
+                            struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error sectors_compare(const struct sectors_request *request,
+                               struct ppn_failure *failure) PPN_CHECK;
