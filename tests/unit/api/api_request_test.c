@@ -541,7 +541,8 @@ Test(golden, vms)
         "\"locked\":false,\"health\":\"none\",\"proof_app\":false,\"update_unix_ms\":0,"
         "\"update_result\":\"none\",\"sync_state\":\"off\",\"sync_flush_us\":0,"
         "\"sync_bytes_per_s\":0,\"sync_witnessed\":false,\"sync_overdue\":false,"
-        "\"taken_in_step\":false,\"smbios_uuid\":\"01900000-0000-7000-8000-000000000009\"}]}\n");
+        "\"taken_in_step\":false,\"divergence\":\"none\","
+        "\"smbios_uuid\":\"01900000-0000-7000-8000-000000000009\"}]}\n");
     api_request_release(request);
 }
 

@@ -63,6 +63,8 @@ function SameMac(props: { checked: boolean; onChange: (checked: boolean) => void
   );
 }
 
+const START_HINT = "The new VM runs the same programs as the original, so it may send duplicate emails.";
+
 const UNENCRYPTED = (
   <Note tone="warn">
     This backup was made before the VM was encrypted. The restored disk will be stored unencrypted until you encrypt it.
@@ -119,13 +121,8 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const restore = async () => {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
     set("name")(name);
-    const { result } = await run("/v1/restores", {
-      backup: backup?.id,
-      place: form.key,
-      name,
-      stopped: !form.start,
-      unique: form.sameMac ? undefined : true,
-    });
+    const unique = form.sameMac ? undefined : true;
+    const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start, unique });
     if (typeof result?.old_ports === "string")
       toast(`The original VM published ${result.old_ports}. Nothing is published for the restored VM.`);
     return leadTo(name, result?.damage);
@@ -163,14 +160,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
           )}
           {!inPlace && <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />}
           {!present && <SameMac checked={form.sameMac} onChange={set("sameMac")} />}
-          {!inPlace && (
-            <Checkbox
-              label="Start the new VM"
-              hint="The new VM runs the same programs as the original, so it may send duplicate emails."
-              checked={form.start}
-              onChange={set("start")}
-            />
-          )}
+          {!inPlace && <Checkbox label="Start the new VM" hint={START_HINT} checked={form.start} onChange={set("start")} />}
         </>
       )}
       <TaskProgress task={task} />
