@@ -541,7 +541,16 @@ Test(golden, vms)
         "\"locked\":false,\"health\":\"none\",\"proof_app\":false,\"update_unix_ms\":0,"
         "\"update_result\":\"none\",\"sync_state\":\"off\",\"sync_flush_us\":0,"
         "\"sync_bytes_per_s\":0,\"sync_witnessed\":false,\"sync_overdue\":false,"
-        "\"taken_in_step\":false,\"divergence\":\"none\","
+        "\"taken_in_step\":false,\"disk_corrupt\":false,"
+        "\"damage_pending_bytes\":0,"
+        "\"damage_lost_bytes\":0,"
+        "\"damage_undecided_bytes\":0,"
+        "\"repairs\":0,"
+        "\"repaired_unix_ms\":0,"
+        "\"scrubbed_unix_ms\":0,"
+        "\"scrubbing\":false,"
+        "\"scrub_overdue\":false,"
+        "\"read_error\":false,"
         "\"smbios_uuid\":\"01900000-0000-7000-8000-000000000009\"}]}\n");
     api_request_release(request);
 }

@@ -142,12 +142,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
       {backup && (
         <>
           <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
-          <Select
-            label="Backup"
-            value={backup.id}
-            options={choices.map((one) => [one.id, backupTitle(one)])}
-            onChange={set("backup")}
-          />
+          <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, backupTitle(one)])} onChange={set("backup")} />
           {laterEncrypted && !backup.encrypted && UNENCRYPTED}
           <AcceptDamage backup={backup} checked={accepts} onChange={setAccepts} />
           {mayReplace && (
