@@ -541,7 +541,7 @@ Test(golden, vms)
         "\"locked\":false,\"health\":\"none\",\"proof_app\":false,\"update_unix_ms\":0,"
         "\"update_result\":\"none\",\"sync_state\":\"off\",\"sync_flush_us\":0,"
         "\"sync_bytes_per_s\":0,\"sync_witnessed\":false,\"sync_overdue\":false,"
-        "\"taken_in_step\":false,\"disk_corrupt\":false,"
+        "\"taken_in_step\":false,\"divergence\":\"none\",\"disk_corrupt\":false,"
         "\"damage_pending_bytes\":0,"
         "\"damage_lost_bytes\":0,"
         "\"damage_undecided_bytes\":0,"
