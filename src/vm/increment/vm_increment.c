@@ -591,6 +591,8 @@ void vm_increment_cancel(struct vm_increment_round *round)
     round->request.done = NULL;
     if (job && job->takes && job->consumer == round) {
         job->consumer = NULL;
+        if (job->session.request.visit) /* its steps use the caller's memory, so none may follow */
+            job->session.closing = false;
         vm_session_stop(&job->session, &gave_way);
     }
 }
