@@ -50,12 +50,14 @@ static bool parse_checksums(const json_t *answer, struct vm_scrub_fetch *fetch)
     uint64_t next = ppn_json_count(answer, "next");
     size_t size = 0, each = sizeof(fetch->listed[0]);
 
-    if (!decode(json_object_get(answer, "checksums"), fetch->listed, SCRUB_LISTED_MAX * each, &size))
+    if (!decode(json_object_get(answer, "checksums"), fetch->listed, SCRUB_LISTED_MAX * each,
+                &size))
         return false;
 
     fetch->listed_count = (uint32_t)(size / each);
     fetch->end_block = next == 0 || next > UINT32_MAX ? UINT32_MAX : (uint32_t)next;
-    return size % each == 0 && fetch->end_block >= (uint64_t)fetch->first_block + (SCRUB_LISTED_MAX / 2);
+    return size % each == 0 &&
+           fetch->end_block >= (uint64_t)fetch->first_block + (SCRUB_LISTED_MAX / 2);
 }
 
 static bool parse_blocks(const json_t *blocks, struct vm_scrub_fetch *fetch)

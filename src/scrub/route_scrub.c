@@ -71,9 +71,10 @@ static json_t *ranges_json(const struct scrub_ranges *ranges)
     for (uint32_t i = 0; i < ranges->count; i++) {
         const struct scrub_range *range = &ranges->at[i];
         (void)json_array_append_new(
-            list, json_pack("{s:I, s:I, s:s}", "offset", (json_int_t)range->first << SCRUB_BLOCK_BITS,
-                            "bytes", (json_int_t)(range->end - range->first) << SCRUB_BLOCK_BITS,
-                            "state", scrub_state_name(range->state)));
+            list,
+            json_pack("{s:I, s:I, s:s}", "offset", (json_int_t)range->first << SCRUB_BLOCK_BITS,
+                      "bytes", (json_int_t)(range->end - range->first) << SCRUB_BLOCK_BITS, "state",
+                      scrub_state_name(range->state)));
     }
     return list;
 }
@@ -105,7 +106,8 @@ static json_t *result_of(const struct scrub *scrub)
     if (accepted[0])
         say(text, " Accepted the damage in %s. Check the files in the guest.", accepted);
     if (!text[0])
-        say(text, " %s", scrub->accepts ? "No known damage is left to accept." : "No damage was found.");
+        say(text, " %s",
+            scrub->accepts ? "No known damage is left to accept." : "No damage was found.");
 
     return json_pack("{s:s+++, s:I, s:I, s:o, s:I, s:b, s:b}", "message",
                      scrub->has_vm ? "" : "Images on ", node_task_subject(scrub->task), ":", text,
@@ -122,18 +124,20 @@ static const struct ppn_failure *remaining_damage(const struct scrub *scrub,
     const char *name = node_task_subject(scrub->task);
 
     if (scrub->images.damaged > 0)
-        return ppn_advised(failure, PPN_ERROR_CORRUPT, PPN_NEXT(STATUS),
-                           "an image on %s is damaged, and no other machine could repair it; see {next}",
-                           scrub->flows->pool->name);
+        return ppn_advised(
+            failure, PPN_ERROR_CORRUPT, PPN_NEXT(STATUS),
+            "an image on %s is damaged, and no other machine could repair it; see {next}",
+            scrub->flows->pool->name);
     if (!instance)
         return NULL;
 
     if (vm_damage_failure(instance, failure))
         return failure;
     if (instance->vm.damage.snapshot[0] && !scrub->accepts)
-        return ppn_advised(failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_SNAPSHOTS, name),
-                           "snapshot %s of %s is damaged, but the current disk is intact; see {next}",
-                           instance->vm.damage.snapshot, name);
+        return ppn_advised(
+            failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_SNAPSHOTS, name),
+            "snapshot %s of %s is damaged, but the current disk is intact; see {next}",
+            instance->vm.damage.snapshot, name);
     return NULL;
 }
 
@@ -248,7 +252,9 @@ static void on_replica(void *context, json_t *answer, const struct ppn_failure *
 
     if (!answer || failure) {
         node_task_note(scrub->task, "The replica was not scrubbed: %s.",
-                       failure && failure->code == PPN_ERROR_NOT_FOUND ? "it is not complete yet" : "its machine did not respond");
+                       failure && failure->code == PPN_ERROR_NOT_FOUND
+                           ? "it is not complete yet"
+                           : "its machine did not respond");
         finish(scrub);
     } else if (json_is_true(json_object_get(answer, "damaged"))) {
         await_resync(scrub);
@@ -258,7 +264,8 @@ static void on_replica(void *context, json_t *answer, const struct ppn_failure *
         finish(scrub);
     } else {
         if (json_is_true(json_object_get(answer, "on_battery")))
-            node_task_note(scrub->task, "The scrub is paused while the replica's machine is on battery.");
+            node_task_note(scrub->task,
+                           "The scrub is paused while the replica's machine is on battery.");
         node_task_repeat(scrub->task, ppn_ms(POLL_MS));
     }
 }
@@ -267,12 +274,13 @@ static void scrub_replica(void *work)
 {
     struct scrub *scrub = work;
     struct ppn_failure failure;
-    json_auto_t *body =
-        json_pack("{s:I}", "age_ms", (json_int_t)((now(scrub).ns - scrub->since.ns) / ppn_ms(1).ns));
+    json_auto_t *body = json_pack("{s:I}", "age_ms",
+                                  (json_int_t)((now(scrub).ns - scrub->since.ns) / ppn_ms(1).ns));
 
     enum ppn_error error = node_scrub_call(&scrub->call, &scrub->vm, "scrub", body, &failure);
     if (error && error != PPN_ERROR_NOT_FOUND)
-        node_task_advise(scrub->task, failure.advice, "The replica was not scrubbed: %s.", failure.text);
+        node_task_advise(scrub->task, failure.advice, "The replica was not scrubbed: %s.",
+                         failure.text);
     if (error)
         finish(scrub);
 }
@@ -341,8 +349,8 @@ struct arguments {
     bool accept_damage;
 };
 
-static const struct api_field fields[] = {{API_BOOL(struct arguments, accept_damage, "accept_damage")},
-                                          API_FIELDS_END};
+static const struct api_field fields[] = {
+    {API_BOOL(struct arguments, accept_damage, "accept_damage")}, API_FIELDS_END};
 
 static void run_scrub(const struct node_call *call)
 {
@@ -367,7 +375,8 @@ static void run_scrub_images(const struct node_call *call)
         begin(call, call->flows->pool->name, json_object());
 }
 
-const struct node_action node_action_scrub_images = {.task = true, .no_vm = true, .run = run_scrub_images};
+const struct node_action node_action_scrub_images = {
+    .task = true, .no_vm = true, .run = run_scrub_images};
 
 static void show_damage(const struct node_call *call)
 {
@@ -375,8 +384,9 @@ static void show_damage(const struct node_call *call)
     const struct vm_instance *instance = vm_instance_find(call->flows->host, &call->vm.info.id);
     const struct scrub_ranges *ranges = instance ? &vm_damage_of(instance)->ranges : &none;
 
-    api_reply_json(call->request, json_pack("{s:o, s:b}", "ranges", ranges_json(ranges), "incomplete",
-                                            ranges->incomplete));
+    api_reply_json(call->request, json_pack("{s:o, s:b}", "ranges", ranges_json(ranges),
+                                            "incomplete", ranges->incomplete));
 }
 
-const struct node_action node_action_damage = {.feature = PPN_FEATURE_SCRUB, .while_held = true, .run = show_damage};
+const struct node_action node_action_damage = {
+    .feature = PPN_FEATURE_SCRUB, .while_held = true, .run = show_damage};

@@ -50,7 +50,8 @@ static const struct api_field scrub_fields[] = {
     {API_NUMBER(struct scrub_arguments, age_ms, "age_ms", INT64_MAX)}, API_FIELDS_END};
 
 /* The base image goes first, because its damage would otherwise be taken for the replica's. */
-static bool verifies_image(const struct node_flows *flows, struct vm_replica *replica, int64_t age_ms)
+static bool verifies_image(const struct node_flows *flows, struct vm_replica *replica,
+                           int64_t age_ms)
 {
     struct ppn_hash image = vm_replica_status(replica).image_hash;
     struct ppn_instant now = os_now(flows->pool->loop), since = {1};
@@ -80,7 +81,8 @@ static void scrub(const struct node_call *call)
 
 const struct node_action node_action_replica_scrub = {.no_vm = true,
                                                       .star = NODE_STAR_VM,
-                                                      .arguments_size = sizeof(struct scrub_arguments),
+                                                      .arguments_size =
+                                                          sizeof(struct scrub_arguments),
                                                       .fields = scrub_fields,
                                                       .run = scrub};
 
@@ -210,7 +212,8 @@ static void begin_reading(struct reading *reading, const struct vm_replica *repl
 
     reading->flows->scrubs->reads++;
     api_request_watch(reading->request, &(struct api_watch){.context = reading, .gone = on_gone});
-    vm_script_init(&reading->script, reading->flows->pool->loop, vm_replica_directory(replica), reading);
+    vm_script_init(&reading->script, reading->flows->pool->loop, vm_replica_directory(replica),
+                   reading);
     vm_script_begin(&reading->script,
                     &(struct vm_plan){.steps = steps, .done = on_read, .context = reading});
 }
@@ -222,7 +225,8 @@ static void read_replica(const struct node_call *call)
     if (!reading)
         return;
 
-    if (call->flows->scrubs->reads == NODE_SCRUB_READS_MAX || !vm_scrub_helper_open(&reading->helper)) {
+    if (call->flows->scrubs->reads == NODE_SCRUB_READS_MAX ||
+        !vm_scrub_helper_open(&reading->helper)) {
         api_reply_failure(call->request, &busy);
         free(reading);
         return;
@@ -236,7 +240,8 @@ static void read_replica(const struct node_call *call)
 
 const struct node_action node_action_replica_read = {.no_vm = true,
                                                      .star = NODE_STAR_VM,
-                                                     .arguments_size = sizeof(struct read_arguments),
+                                                     .arguments_size =
+                                                         sizeof(struct read_arguments),
                                                      .fields = read_fields,
                                                      .read = read_blocks,
                                                      .run = read_replica};

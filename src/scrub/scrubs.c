@@ -99,7 +99,8 @@ static void ask(void *context)
     json_auto_t *body = json_pack("{s:I, s:[]}", "first", (json_int_t)fetch->first_block, "blocks");
 
     for (uint32_t i = 0; i < fetch->count; i++)
-        (void)json_array_append_new(json_object_get(body, "blocks"), json_integer(fetch->blocks[i]));
+        (void)json_array_append_new(json_object_get(body, "blocks"),
+                                    json_integer(fetch->blocks[i]));
 
     enum ppn_error error = node_scrub_call(&fetching->call, &fetch->vm, "read", body, &failure);
     if (error)
@@ -140,8 +141,8 @@ static void on_rewritten(void *context, const struct ppn_request_id *vm,
     char text[SCRUB_RANGES_TEXT];
 
     scrub_ranges_text(ranges, text);
-    ppn_log(PPN_LOG_WARN, accepted ? "damage-accepted" : "disk-repaired", "vm=%s ranges=\"%s\"", name,
-            text);
+    ppn_log(PPN_LOG_WARN, accepted ? "damage-accepted" : "disk-repaired", "vm=%s ranges=\"%s\"",
+            name, text);
     node_tasks_record(flows->tasks, accepted ? "accept damage" : "repair disk", name, "%s", text);
     (void)node_replicas_hurry(flows->replicas, vm);
 }

@@ -62,8 +62,8 @@ static int list_damage(struct cli *cli, const char *vm)
 
 static int scrub_vm(struct cli *cli, const char *vm)
 {
-    return cli_task_run_on(cli, &task, vm, "scrub", json_pack("{s:b}", "accept_damage", accept_damage),
-                           NULL);
+    return cli_task_run_on(cli, &task, vm, "scrub",
+                           json_pack("{s:b}", "accept_damage", accept_damage), NULL);
 }
 
 /* Scrubs a machine's images, and then its VMs. The first failure gives the exit code. */
@@ -77,7 +77,8 @@ static int scrub_node(struct cli *cli, const json_t *node, const json_t *vms)
 
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        int one = strcmp(cli_text(vm, "node"), name) == 0 ? scrub_vm(cli, cli_text(vm, "id")) : CLI_OK;
+        int one =
+            strcmp(cli_text(vm, "node"), name) == 0 ? scrub_vm(cli, cli_text(vm, "id")) : CLI_OK;
         code = code == CLI_OK ? one : code;
     }
     return code;

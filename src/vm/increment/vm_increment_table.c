@@ -168,7 +168,8 @@ static void find_bitmap(struct vm_script *script)
         return;
 
     table->access.header = *(const struct scrub_header *)script->data;
-    table->access.present = vm_bitmap_find(vm_session_node(script, VM_INCREMENT_NODE), &key) != NULL;
+    table->access.present =
+        vm_bitmap_find(vm_session_node(script, VM_INCREMENT_NODE), &key) != NULL;
     vm_bitmap_name(&key, "", table->bitmap);
 }
 
@@ -180,7 +181,8 @@ static void end_for_reader(struct vm_script *script)
         return;
 
     if (!access->present && access->damage.count > 0)
-        vm_script_fail_with(script, vm_damage_failure(vm_instance_of(script), &(struct ppn_failure){0}));
+        vm_script_fail_with(script,
+                            vm_damage_failure(vm_instance_of(script), &(struct ppn_failure){0}));
     else
         vm_script_return(script);
 }

@@ -16,9 +16,9 @@
 enum {
     LOOK_IDLE_MS = 2000,
     LOOK_BUSY_MS = 250,
-    RETRY_S = 5,             /* it doubles while the same damage or failure remains */
-    RETRY_PENDING_S = 120,   /* up to this while the replica may still repair something */
-    RETRY_MAX_S = 6 * 3600,  /* and otherwise up to this, since each try strains the bad sectors */
+    RETRY_S = 5,            /* it doubles while the same damage or failure remains */
+    RETRY_PENDING_S = 120,  /* up to this while the replica may still repair something */
+    RETRY_MAX_S = 6 * 3600, /* and otherwise up to this, since each try strains the bad sectors */
 };
 
 struct vm_scrub_waiter {
@@ -68,7 +68,8 @@ static struct vm_scrubbed *get_vm(struct vm_scrubs *scrubs, const struct ppn_req
 
     *link = malloc(sizeof(**link));
     if (*link)
-        **link = (struct vm_scrubbed){.scrubs = scrubs, .id = *id, .since = os_now(scrubs->host->loop)};
+        **link =
+            (struct vm_scrubbed){.scrubs = scrubs, .id = *id, .since = os_now(scrubs->host->loop)};
     return *link;
 }
 
@@ -244,8 +245,9 @@ static void note_failure(struct vm_scrubbed *vm, const struct vm_instance *insta
 
     ppn_log(PPN_LOG_WARN, "scrub-failed", "vm=%s text=\"%s\"", instance->vm.record.config.name,
             failure->text);
-    vm->retry_at = ppn_after(os_now(instance->host->loop),
-                             ppn_doubled(ppn_seconds(RETRY_S), vm->failures++, ppn_seconds(RETRY_MAX_S)));
+    vm->retry_at =
+        ppn_after(os_now(instance->host->loop),
+                  ppn_doubled(ppn_seconds(RETRY_S), vm->failures++, ppn_seconds(RETRY_MAX_S)));
     answer(vm, true, failure);
 }
 
@@ -293,11 +295,11 @@ static void start_scrub(struct vm_instance *instance)
 static void follow_schedule(const struct vm_scrubbed *vm, struct vm_instance *instance)
 {
     const struct vm_damage *damage = vm_damage_of(instance);
-    struct scrub_times times = {
-        .now_unix_ms = os_clock_wall().unix_ms,
-        .scrubbed_unix_ms = damage->scrubbed_unix_ms,
-        .present_ms = (os_now(instance->host->loop).ns - vm->since.ns) / ppn_ms(1).ns,
-        .lacks_checksums = damage->lacks_checksums};
+    struct scrub_times times = {.now_unix_ms = os_clock_wall().unix_ms,
+                                .scrubbed_unix_ms = damage->scrubbed_unix_ms,
+                                .present_ms =
+                                    (os_now(instance->host->loop).ns - vm->since.ns) / ppn_ms(1).ns,
+                                .lacks_checksums = damage->lacks_checksums};
 
     if (scrub_is_due(&times))
         start_scrub(instance);
@@ -372,7 +374,8 @@ static void plan(struct vm_scrubbed *vm, struct vm_instance *instance)
     if (damage->search && job->search.stage == VM_PASS_NONE)
         job->search.stage = VM_PASS_BEGIN;
     if (damage->started_unix_ms != 0 && job->scrub.stage == VM_PASS_NONE)
-        job->scrub = (struct vm_scrub_pass){VM_PASS_BEGIN, damage->scrub_block, damage->scrub_snapshot};
+        job->scrub =
+            (struct vm_scrub_pass){VM_PASS_BEGIN, damage->scrub_block, damage->scrub_snapshot};
 }
 
 /* One scrub reads at a time. A visit takes its turn among the rounds by itself. */
@@ -382,8 +385,7 @@ static bool may_scrub(const struct vm_scrubbed *vm, const struct vm_instance *in
         if (other->job && other->job->script.active && other->job->pass == &other->job->scrub)
             return false;
 
-    return vm_scrub_may_read(instance->host) &&
-           vm_disk_may(instance, VM_USE_SCRUB);
+    return vm_scrub_may_read(instance->host) && vm_disk_may(instance, VM_USE_SCRUB);
 }
 
 static void run_next(struct vm_scrubbed *vm, const struct vm_instance *instance)
@@ -408,10 +410,10 @@ static void run_next(struct vm_scrubbed *vm, const struct vm_instance *instance)
         return;
 
     job->began = os_now(instance->host->loop);
-    vm_script_begin(&job->script,
-                    &(struct vm_plan){.steps = job->pass ? vm_scrub_pass_activity(job) : vm_scrub_repairing,
-                                      .done = on_activity,
-                                      .context = vm});
+    vm_script_begin(&job->script, &(struct vm_plan){.steps = job->pass ? vm_scrub_pass_activity(job)
+                                                                       : vm_scrub_repairing,
+                                                    .done = on_activity,
+                                                    .context = vm});
 }
 
 static void look_at(struct vm_scrubbed *vm)

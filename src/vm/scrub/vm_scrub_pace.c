@@ -50,7 +50,8 @@ void vm_scrub_slice_end(struct vm_host *host, struct vm_scrub_slice slice)
     if (!host->scrubs || bytes < slice.guest_bytes)
         return;
 
-    int64_t rest_ms = scrub_rest_ms((now.ns - slice.began.ns) / ppn_ms(1).ns, bytes - slice.guest_bytes);
+    int64_t rest_ms =
+        scrub_rest_ms((now.ns - slice.began.ns) / ppn_ms(1).ns, bytes - slice.guest_bytes);
     if (rest_ms > 0)
         host->scrubs->rest_until = ppn_after(now, ppn_ms(rest_ms));
 }

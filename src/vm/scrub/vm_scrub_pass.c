@@ -56,8 +56,8 @@ static void note_begun(struct vm_script *script)
     if (job->pass->stage == VM_PASS_DISK && job->pass->block == 0)
         damage->lacks_checksums = damage->ranges.incomplete = false;
 
-    ppn_log(PPN_LOG_INFO, "scrub-started", "vm=%s block=%" PRIu32, vm_record_of(script)->config.name,
-            job->pass->block);
+    ppn_log(PPN_LOG_INFO, "scrub-started", "vm=%s block=%" PRIu32,
+            vm_record_of(script)->config.name, job->pass->block);
 }
 
 static void note_done(struct vm_script *script)
@@ -80,11 +80,13 @@ static void save_position(struct vm_script *script)
     job->save_at = ppn_after(os_now(script->loop), ppn_seconds(SAVE_S));
     damage->scrub_block = job->pass->block;
     damage->scrub_snapshot = job->pass->snapshot;
-    ppn_log(PPN_LOG_INFO, "scrub-position", "vm=%s block=%" PRIu32, vm_record_of(script)->config.name, job->pass->block);
+    ppn_log(PPN_LOG_INFO, "scrub-position", "vm=%s block=%" PRIu32,
+            vm_record_of(script)->config.name, job->pass->block);
     vm_damage_changed(vm_instance_of(script));
 }
 
-static struct scrub_order begin_slice(const struct vm_script *script, enum scrub_operation operation)
+static struct scrub_order begin_slice(const struct vm_script *script,
+                                      enum scrub_operation operation)
 {
     struct vm_scrub_job *job = vm_scrub_visitor(script);
     int64_t factor = vm_session_of(script)->off ? STOPPED_SLICE_FACTOR : 1;
@@ -113,8 +115,8 @@ static void fetch_list(struct vm_script *script)
     uint32_t block = job->pass->block;
 
     job->has_list &= block >= job->fetch.first_block && block < job->fetch.end_block;
-    job->fresh_list = !job->has_list && job->pass == &job->scrub &&
-                      ppn_due(job->list_at, os_now(script->loop));
+    job->fresh_list =
+        !job->has_list && job->pass == &job->scrub && ppn_due(job->list_at, os_now(script->loop));
     if (!job->fresh_list)
         return;
 
@@ -154,8 +156,8 @@ static void filter_found(struct vm_script *script)
 
 static void visit_disk(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_scrub_open, vm_scrub_flush, scan, vm_scrub_need_table,
-                                            end_slice, filter_found, NULL};
+    static vm_script_step *const steps[] = {
+        vm_scrub_open, vm_scrub_flush, scan, vm_scrub_need_table, end_slice, filter_found, NULL};
     vm_scrub_visit(script, steps);
 }
 
@@ -258,7 +260,8 @@ static void scan_snapshot(struct vm_script *script)
     order.newer_header = current->access.header;
     int table = open_snapshot(script->directory, snapshot, order.name, &order.table.header);
     int newer =
-        newest ? -1 : open_snapshot(script->directory, snapshot + 1, order.newer, &order.newer_header);
+        newest ? -1
+               : open_snapshot(script->directory, snapshot + 1, order.newer, &order.newer_header);
 
     vm_scrub_run_with(script, &order, table, newest ? current->fd : newer);
     os_close(&table);
@@ -303,9 +306,9 @@ static void finish_snapshot_slice(struct vm_script *script)
 /* A snapshot inherits checksums from the table, whose point must therefore be the later one. */
 static void visit_snapshot(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_scrub_open, vm_scrub_advance, vm_scrub_flush,
-                                            list_snapshots, choose_snapshot, scan_snapshot,
-                                            end_slice, finish_snapshot_slice, NULL};
+    static vm_script_step *const steps[] = {vm_scrub_open,  vm_scrub_advance,      vm_scrub_flush,
+                                            list_snapshots, choose_snapshot,       scan_snapshot,
+                                            end_slice,      finish_snapshot_slice, NULL};
     struct vm_scrub_job *job = script->owner;
     const struct vm_snapshots *list = script->data;
 
@@ -340,6 +343,7 @@ vm_script_step *const *vm_scrub_pass_activity(const struct vm_scrub_job *job)
         [VM_PASS_BEGIN] = {search_image, vm_check_disk, advance, note_begun},
         [VM_PASS_DISK] = {save_position, fetch_list, visit_disk, finish_disk_slice},
         [VM_PASS_SNAPSHOTS] = {save_position, list_snapshots, visit_snapshot},
-        [VM_PASS_END] = {list_snapshots, remove_unused_tables, vm_replaced_expire, advance, note_done}};
+        [VM_PASS_END] = {list_snapshots, remove_unused_tables, vm_replaced_expire, advance,
+                         note_done}};
     return steps[job->pass->stage];
 }

@@ -49,21 +49,22 @@ static struct scrub_facts facts_of(const struct vm_scrub_job *job, uint32_t i,
     const struct vm_scrub_fetched *fetched = &job->fetch.fetched[i];
     bool unreadable_there = job->fetch.outcome == SCRUB_REPLICA_READ && !fetched->readable;
 
-    return (struct scrub_facts){
-        .recorded = recorded,
-        .entry = {.knowledge = block->knowledge, .sum = block->expected},
-        .dirty = block->at.flags & SCRUB_FLAG_DIRTY,
-        .readable = block->unreadable == 0,
-        .disk = block->sum,
-        .replica = unreadable_there ? SCRUB_REPLICA_NONE : job->fetch.outcome,
-        .fetched = scrub_sum_of(fetched->data),
-        .replica_intact = fetched->intact,
-        .replica_current = !(block->at.flags & SCRUB_FLAG_UNREPLICATED),
-        .replica_trusted = job->fetch.trusted,
-        .accept = job->accepts};
+    return (struct scrub_facts){.recorded = recorded,
+                                .entry = {.knowledge = block->knowledge, .sum = block->expected},
+                                .dirty = block->at.flags & SCRUB_FLAG_DIRTY,
+                                .readable = block->unreadable == 0,
+                                .disk = block->sum,
+                                .replica =
+                                    unreadable_there ? SCRUB_REPLICA_NONE : job->fetch.outcome,
+                                .fetched = scrub_sum_of(fetched->data),
+                                .replica_intact = fetched->intact,
+                                .replica_current = !(block->at.flags & SCRUB_FLAG_UNREPLICATED),
+                                .replica_trusted = job->fetch.trusted,
+                                .accept = job->accepts};
 }
 
-static uint32_t sectors_to_write(const struct vm_scrub_job *job, uint32_t i, enum scrub_action action)
+static uint32_t sectors_to_write(const struct vm_scrub_job *job, uint32_t i,
+                                 enum scrub_action action)
 {
     const struct scrub_block *block = &job->helper.shared->batch[i];
     uint32_t sectors = action == SCRUB_LEAVE ? 0 : block->unreadable;
@@ -97,7 +98,8 @@ static enum scrub_state judge_case(struct vm_scrub_job *job, uint32_t i, enum sc
         verdict.action = SCRUB_ACCEPT_ZEROS;
 
     uint32_t sectors = sectors_to_write(job, i, verdict.action);
-    if ((sectors & ~block->rewritable) || (verdict.action != SCRUB_LEAVE && job->writes == WRITES_MAX))
+    if ((sectors & ~block->rewritable) ||
+        (verdict.action != SCRUB_LEAVE && job->writes == WRITES_MAX))
         return SCRUB_LOST;
 
     one->action = verdict.action;
@@ -171,7 +173,8 @@ static void mark_next(struct vm_script *script)
 static void merge_marks(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
-    const json_t *all = json_object_get(vm_session_node(script, VM_INCREMENT_NODE), "dirty-bitmaps");
+    const json_t *all =
+        json_object_get(vm_session_node(script, VM_INCREMENT_NODE), "dirty-bitmaps");
     json_t *actions = json_array();
 
     for (size_t i = 0; i < json_array_size(all); i++) {
@@ -336,7 +339,8 @@ static void note_checked(struct vm_script *script)
 /* Damage to the base image looks like damage to the disk, and a corrupt qcow2 table could direct the write to another block's data. */
 static void check_files(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_scrub_await_image, vm_check_disk, note_checked, NULL};
+    static vm_script_step *const steps[] = {vm_scrub_await_image, vm_check_disk, note_checked,
+                                            NULL};
     const struct vm_scrub_job *job = script->owner;
 
     if (ppn_due(job->checked_until, os_now(script->loop)))
@@ -353,5 +357,5 @@ static void finish_batch(struct vm_script *script)
         job->sweep_block = job->fetch.blocks[job->fetch.count - 1] + 1;
 }
 
-vm_script_step *const vm_scrub_repairing[] = {choose_batch, check_files, vm_scrub_ask_replica, visit,
-                                              finish_batch, NULL};
+vm_script_step *const vm_scrub_repairing[] = {choose_batch, check_files,  vm_scrub_ask_replica,
+                                              visit,        finish_batch, NULL};

@@ -47,7 +47,8 @@ void vm_scrub_await_image(struct vm_script *script)
 {
     const struct vm_scrub_job *job = script->owner;
 
-    if (vm_base_image_require(job->scope.host, vm_record_of(script), job->began, NULL) == PPN_ERROR_BUSY)
+    if (vm_base_image_require(job->scope.host, vm_record_of(script), job->began, NULL) ==
+        PPN_ERROR_BUSY)
         vm_script_wait(script, NULL);
 }
 
@@ -93,7 +94,8 @@ void vm_scrub_run_with(struct vm_script *script, struct scrub_order *order, int 
 void vm_scrub_run(struct vm_script *script, struct scrub_order *order)
 {
     struct vm_session *session = script->owner;
-    bool reads_bitmaps = order->operation == SCRUB_OP_FILTER || order->operation == SCRUB_OP_OUTDATE;
+    bool reads_bitmaps =
+        order->operation == SCRUB_OP_FILTER || order->operation == SCRUB_OP_OUTDATE;
     int nbd = reads_bitmaps ? vm_session_dial_export(script) : -1;
 
     order->table = session->table.access;
@@ -123,10 +125,10 @@ void vm_scrub_need_table(struct vm_script *script)
 static void find_replica_bitmap(struct vm_script *script)
 {
     struct vm_scrub_job *job = vm_scrub_visitor(script);
-    struct vm_bitmap_key key = {.epoch = ppn_vm_epoch(&vm_record_of(script)->ownership),
-                                .consumer = VM_INCREMENT_REPLICA,
-                                .point = job->fetch.outcome == SCRUB_REPLICA_READ ? &job->fetch.point
-                                                                                  : NULL};
+    struct vm_bitmap_key key = {
+        .epoch = ppn_vm_epoch(&vm_record_of(script)->ownership),
+        .consumer = VM_INCREMENT_REPLICA,
+        .point = job->fetch.outcome == SCRUB_REPLICA_READ ? &job->fetch.point : NULL};
     const json_t *bitmap = vm_bitmap_find(vm_session_node(script, VM_INCREMENT_NODE), &key);
 
     (void)ppn_text_copy(job->replica_bitmap, sizeof(job->replica_bitmap),
@@ -195,9 +197,15 @@ static void outdate(struct vm_script *script)
 
 void vm_scrub_advance(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        add_node, copy_and_advance, vm_session_open_export, outdate, vm_scrub_need_table,
-        vm_session_commit_table, vm_scrub_need_table, vm_session_clean, NULL};
+    static vm_script_step *const steps[] = {add_node,
+                                            copy_and_advance,
+                                            vm_session_open_export,
+                                            outdate,
+                                            vm_scrub_need_table,
+                                            vm_session_commit_table,
+                                            vm_scrub_need_table,
+                                            vm_session_clean,
+                                            NULL};
     vm_script_call(script, steps);
 }
 

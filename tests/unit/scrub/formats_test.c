@@ -34,7 +34,8 @@ Test(table, finds_and_outdates_scattered_entries)
 
     for (uint32_t i = 1; i < COUNT; i++) {
         cr_assert_eq(scrub_table_next(&table, blocks[i - 1] + 1, INT32_MAX), blocks[i]);
-        cr_assert_eq(stored(table.fd, 0, blocks[i]), i >= 50 && i < 150 ? SCRUB_WRITTEN : SCRUB_CURRENT);
+        cr_assert_eq(stored(table.fd, 0, blocks[i]),
+                     i >= 50 && i < 150 ? SCRUB_WRITTEN : SCRUB_CURRENT);
         cr_assert_eq(stored(table.fd, 1, blocks[i]), SCRUB_UNTRACKED);
     }
     cr_expect_eq(scrub_table_next(&table, at + 1, INT32_MAX), INT32_MAX);
@@ -61,7 +62,8 @@ Test(table, notices_every_flipped_bit)
 
 Test(record, the_largest_one_is_read_back)
 {
-    static struct vm_damage damage = {.snapshot = "monday", .scrub_block = 5, .pausing = true}, parsed;
+    static struct vm_damage damage = {.snapshot = "monday", .scrub_block = 5, .pausing = true},
+                            parsed;
     for (uint32_t i = 0; i <= SCRUB_RANGES_MAX; i++)
         scrub_ranges_suspect(&damage.ranges, INT32_MAX - (2 * i) - 1, INT32_MAX - (2 * i));
 
@@ -92,7 +94,8 @@ Test(answer, must_fit_the_request)
     json_auto_t *blocks = scrub_answer_json(&point, &shared, &result, 2);
     fetch.count = 2;
     cr_assert_eq(scrub_answer_parse(blocks, &fetch), PPN_OK);
-    cr_expect(fetch.fetched[0].readable && fetch.fetched[0].data[7] == 7 && !fetch.fetched[1].readable);
+    cr_expect(fetch.fetched[0].readable && fetch.fetched[0].data[7] == 7 &&
+              !fetch.fetched[1].readable);
     fetch.count = 3;
     cr_expect_eq(scrub_answer_parse(blocks, &fetch), PPN_ERROR_INVALID);
 }

@@ -17,7 +17,7 @@ static uint32_t digit(uint32_t *number, uint32_t base)
 /* Returns false once the number is beyond the last combination. The entry's checksum is zero. */
 static bool combination(uint32_t number, struct scrub_facts *facts)
 {
-    bool *const flags[] = {&facts->dirty, &facts->readable, &facts->replica_intact,
+    bool *const flags[] = {&facts->dirty,           &facts->readable,        &facts->replica_intact,
                            &facts->replica_current, &facts->replica_trusted, &facts->accept};
 
     *facts = (struct scrub_facts){.recorded = digit(&number, SCRUB_STATES)};
@@ -44,7 +44,8 @@ Test(rules, the_invariants_hold_for_all_facts)
         holds &= !f.dirty || verdict.action == SCRUB_LEAVE;
         holds &= f.accept || verdict.action < SCRUB_ACCEPT_OLDER;
         holds &= verdict.action != SCRUB_ACCEPT_OLDER || genuine || (read && f.replica_trusted);
-        holds &= verdict.action != SCRUB_ADOPT || (f.readable && read && scrub_sum_equal(&f.disk, &f.fetched));
+        holds &= verdict.action != SCRUB_ADOPT ||
+                 (f.readable && read && scrub_sum_equal(&f.disk, &f.fetched));
         holds &= !bad || verdict.action != SCRUB_LEAVE || verdict.state >= SCRUB_DAMAGED;
         if (!holds)
             cr_assert_fail("combination %u", n);
@@ -53,8 +54,10 @@ Test(rules, the_invariants_hold_for_all_facts)
 
 Test(rules, only_a_current_and_intact_replica_raises_doubt)
 {
-    struct scrub_facts facts = {.entry.knowledge = SCRUB_CURRENT, .readable = true,
-                                .replica = SCRUB_REPLICA_READ, .fetched = {{1}}};
+    struct scrub_facts facts = {.entry.knowledge = SCRUB_CURRENT,
+                                .readable = true,
+                                .replica = SCRUB_REPLICA_READ,
+                                .fetched = {{1}}};
 
     for (uint32_t i = 0; i < 4; i++) {
         facts.replica_current = i & 1;
@@ -94,7 +97,8 @@ Test(ranges, behave_like_an_array_of_states)
             scrub_ranges_set(&ranges, (struct scrub_range){first, end, state});
 
         for (uint32_t block = 0; block < BLOCKS; block++) {
-            if (block >= first && block < end && (state != SCRUB_SUSPECT || model[block] == SCRUB_HEALTHY))
+            if (block >= first && block < end &&
+                (state != SCRUB_SUSPECT || model[block] == SCRUB_HEALTHY))
                 model[block] = state;
             if (scrub_ranges_state(&ranges, block) != model[block])
                 cr_assert_fail("step %u, block %u", step, block);

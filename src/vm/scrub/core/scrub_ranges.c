@@ -8,7 +8,8 @@ enum { RANGES_NAMED = 2 };
 
 const char *scrub_state_name(enum scrub_state state)
 {
-    static const char *const names[SCRUB_STATES] = {"healthy", "suspect", "damaged", "lost", "undecided"};
+    static const char *const names[SCRUB_STATES] = {"healthy", "suspect", "damaged", "lost",
+                                                    "undecided"};
     return names[state];
 }
 

@@ -7,11 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum {
-    SCRUB_BLOCK_BITS = 16,
-    SCRUB_BLOCK_BYTES = 1 << SCRUB_BLOCK_BITS,
-    SCRUB_RANGES_MAX = 512
-};
+enum { SCRUB_BLOCK_BITS = 16, SCRUB_BLOCK_BYTES = 1 << SCRUB_BLOCK_BITS, SCRUB_RANGES_MAX = 512 };
 
 /* The numbers are stored. */
 enum scrub_state {

@@ -18,7 +18,8 @@ bool scrub_is_due(const struct scrub_times *times)
 bool scrub_is_overdue(int64_t started_unix_ms, const struct scrub_times *times)
 {
     /* A machine that was switched off for long first gets some time to finish. */
-    return started_unix_ms != 0 && times->present_ms >= SCRUB_SETTLE_S * SECOND_MS && times->now_unix_ms - started_unix_ms >= SCRUB_OVERDUE_DAYS * DAY_MS;
+    return started_unix_ms != 0 && times->present_ms >= SCRUB_SETTLE_S * SECOND_MS &&
+           times->now_unix_ms - started_unix_ms >= SCRUB_OVERDUE_DAYS * DAY_MS;
 }
 
 int64_t scrub_rest_ms(int64_t slice_ms, uint64_t guest_bytes)

@@ -8,10 +8,10 @@
 
 enum {
     SCRUB_EVERY_DAYS = 28,
-    SCRUB_OVERDUE_DAYS = 7,  /* after the start of a scrub that has not finished */
-    SCRUB_SETTLE_S = 1800,   /* none starts automatically this soon after a boot or an arrival */
-    SCRUB_SLICE_MS = 2000,   /* a round of the replica may have to wait this long */
-    SCRUB_REST_FACTOR = 15,  /* beside busy guests, it rests this many times as long as it reads */
+    SCRUB_OVERDUE_DAYS = 7, /* after the start of a scrub that has not finished */
+    SCRUB_SETTLE_S = 1800,  /* none starts automatically this soon after a boot or an arrival */
+    SCRUB_SLICE_MS = 2000,  /* a round of the replica may have to wait this long */
+    SCRUB_REST_FACTOR = 15, /* beside busy guests, it rests this many times as long as it reads */
     SCRUB_REST_MAX_S = 120,
     SCRUB_BUSY_BYTES_PER_S = 256 * 1024
 };

@@ -202,8 +202,8 @@ static enum ppn_error prepare(struct scrub_helper *helper)
     const struct scrub_order *order = &helper->order;
 
     helper->table = (struct scrub_table){.fd = SCRUB_FD_TABLE, .header = order->table.header};
-    helper->shared = mmap(NULL, sizeof(*helper->shared), PROT_READ | PROT_WRITE, MAP_SHARED,
-                          SCRUB_FD_SHARED, 0);
+    helper->shared =
+        mmap(NULL, sizeof(*helper->shared), PROT_READ | PROT_WRITE, MAP_SHARED, SCRUB_FD_SHARED, 0);
     if (helper->shared == MAP_FAILED || sodium_init() < 0)
         return ppn_fail(&helper->failure, PPN_ERROR_NO_MEMORY, "out of memory");
 
