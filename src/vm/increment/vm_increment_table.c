@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
@@ -23,6 +24,11 @@
 bool vm_session_writes_table(const char *consumer)
 {
     return strcmp(consumer, VM_INCREMENT_REPLICA) == 0 || strcmp(consumer, VM_INCREMENT_SCRUB) == 0;
+}
+
+static const json_t *queried_disk(const struct vm_script *script)
+{
+    return ppn_json_item(script->result, "node-name", VM_INCREMENT_NODE);
 }
 
 static struct vm_bitmap_key key_of(const struct vm_script *script,
@@ -168,8 +174,7 @@ static void find_bitmap(struct vm_script *script)
         return;
 
     table->access.header = *(const struct scrub_header *)script->data;
-    table->access.present =
-        vm_bitmap_find(vm_session_node(script, VM_INCREMENT_NODE), &key) != NULL;
+    table->access.present = vm_bitmap_find(queried_disk(script), &key) != NULL;
     vm_bitmap_name(&key, "", table->bitmap);
 }
 
@@ -191,7 +196,7 @@ static void remove_old_bitmap(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
     struct vm_bitmap_key key = key_of(script, &session->table.access.header.point);
-    const char *stale = vm_bitmap_stale(vm_session_node(script, VM_INCREMENT_NODE), &key);
+    const char *stale = vm_bitmap_stale(queried_disk(script), &key);
 
     if (stale && ++session->removals <= VM_SESSION_REMOVALS_MAX) {
         vm_script_go_to(script, vm_block_query_nodes);
