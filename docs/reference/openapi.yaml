@@ -4528,14 +4528,14 @@ components:
         sync_witnessed: { type: boolean, description: A failover would be able to confirm that no data was lost }
         sync_overdue: { type: boolean, description: The VM has been running for ten minutes without its replica being in sync }
         sync_unflushed: { type: boolean, description: "The VM has `sync` turned on and shares files, but its recipe does not flush them. Absent if false" }
-        disk_corrupt: { type: boolean, description: "The qcow2 header or tables of the VM's disk are corrupt. This field and the next nine are omitted while they are false, zero or empty" }
+        disk_corrupt: { type: boolean, description: "The qcow2 header or tables of the VM's disk are corrupt" }
         damage_pending_bytes: { type: integer, description: "Damaged data that is waiting for a repair" }
         damage_lost_bytes: { type: integer, description: "Damaged data for which no verified copy exists" }
         damage_undecided_bytes: { type: integer, description: "Data in which the disk and its replica differ, where either may be correct" }
-        damaged_snapshot: { type: string, description: "The name of a damaged snapshot" }
+        damaged_snapshot: { type: string, description: "The name of a damaged snapshot, or an empty string" }
         repairs: { type: integer, description: "How often the disk was repaired on this node. The count starts over after 90 days without a repair" }
-        repaired_unix_ms: { type: integer, description: "When the disk was last repaired" }
-        scrubbed_unix_ms: { type: integer, description: "When the last scrub on this node finished" }
+        repaired_unix_ms: { type: integer, description: "When the disk was last repaired, or 0" }
+        scrubbed_unix_ms: { type: integer, description: "When the last scrub on this node finished, or 0" }
         scrubbing: { type: boolean, description: "A scrub has started and has not finished" }
         scrub_overdue: { type: boolean, description: "A scrub has not finished within a week" }
         read_error: { type: boolean, description: "A read has failed, and the disk is being searched for the bad sector" }
