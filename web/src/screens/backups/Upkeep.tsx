@@ -33,10 +33,16 @@ function Verify({ place, state, onChange, onClose }: DialogProps) {
     <FormDialog title="Verify backups" action="Verify" onClose={onClose} onSubmit={verify}>
       <p>
         PPN reads back everything in {place.location}
-        {state.total_bytes > 0 && ` (${bytes(state.total_bytes)})`} and repairs any damage. This can take hours, and continues if you close this dialog.
+        {state.total_bytes > 0 && ` (${bytes(state.total_bytes)})`} and repairs any damage. This can take hours, and continues if you close
+        this dialog.
       </p>
       {state.limit_bytes !== 0 && (
-        <Checkbox label="Read only the next weekly share" hint="Choose this on a slow or metered connection." checked={share} onChange={setShare} />
+        <Checkbox
+          label="Read only the next weekly share"
+          hint="Choose this on a slow or metered connection."
+          checked={share}
+          onChange={setShare}
+        />
       )}
       <TaskProgress task={task} />
     </FormDialog>
@@ -50,7 +56,13 @@ function Limit({ place, state, onChange, onClose }: DialogProps) {
   return (
     <FormDialog title="Limit verification" action="Save" onClose={onClose} onSubmit={save}>
       <p>Every week, PPN reads back a quarter of {place.location}. A lower limit uses less data, but damage is found later.</p>
-      <Select label="Weekly limit" hint="The default is 20 GiB for SSH and S3 servers, and unlimited for disks and shares." value={choice} options={limitOptions(state)} onChange={setChoice} />
+      <Select
+        label="Weekly limit"
+        hint="The default is 20 GiB for SSH and S3 servers, and unlimited for disks and shares."
+        value={choice}
+        options={limitOptions(state)}
+        onChange={setChoice}
+      />
     </FormDialog>
   );
 }
@@ -64,11 +76,13 @@ function Damaged({ place, onClose }: DialogProps) {
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Loading backups" />}
       <ul>
-        {data?.backups.filter(({ damaged }) => damaged).map((backup) => (
-          <li key={backup.id}>
-            {backup.name}, {dateTime(backup.time_unix_ms)}: up to {bytes(backup.lost_bytes ?? 0)} lost
-          </li>
-        ))}
+        {data?.backups
+          .filter(({ damaged }) => damaged)
+          .map((backup) => (
+            <li key={backup.id}>
+              {backup.name}, {dateTime(backup.time_unix_ms)}: up to {bytes(backup.lost_bytes ?? 0)} lost
+            </li>
+          ))}
       </ul>
     </Dialog>
   );
@@ -89,7 +103,14 @@ function Delete({ place, onChange, onClose }: DialogProps) {
   const ask = () => request("POST", path`/v1/backup-places/${place.key}/deletions/${chosen}`).then(onChange);
 
   return (
-    <FormDialog title="Delete the backups of a removed VM" action="Delete in seven days" danger disabled={chosen === ""} onClose={onClose} onSubmit={ask}>
+    <FormDialog
+      title="Delete the backups of a removed VM"
+      action="Delete in seven days"
+      danger
+      disabled={chosen === ""}
+      onClose={onClose}
+      onSubmit={ask}
+    >
       <p>PPN waits seven days, and then permanently deletes all of the VM’s backups from {place.location}. You can cancel until then.</p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Loading backups" />}
@@ -158,7 +179,9 @@ export function Upkeep({ places, onChange }: { places: Place[]; onChange: () => 
   return (
     <Card title="Verification and clean-up">
       <ul class="rows">
-        {places.map((place) => place.verification && <Destination key={place.key} place={place} state={place.verification} onChange={onChange} />)}
+        {places.map(
+          (place) => place.verification && <Destination key={place.key} place={place} state={place.verification} onChange={onChange} />,
+        )}
       </ul>
     </Card>
   );

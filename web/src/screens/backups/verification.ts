@@ -57,7 +57,8 @@ export function limitOptions({ limit_bytes: limit }: Verification): [string, str
 
 export const limitChoice = (state: Verification): string => (state.default_limit ? "default" : String(state.limit_bytes));
 
-export const limitBody = (choice: string): object => (choice === "default" ? {} : { limit_bytes: choice === "null" ? null : Number(choice) });
+export const limitBody = (choice: string): object =>
+  choice === "default" ? {} : { limit_bytes: choice === "null" ? null : Number(choice) };
 
 export const gapLines = ({ gaps, lost_files: files }: Damage): string[] => [
   ...gaps.map((gap) => `${Math.ceil(gap.bytes / MIB)} MiB at offset ${gap.offset / MIB} MiB`),
