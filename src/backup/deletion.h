@@ -42,7 +42,7 @@ enum ppn_error node_deletion_store(const struct node_backups *backups, const cha
 /* The destination's "deletions", as in openapi.yaml. */
 json_t *node_deletions_json(const struct node_backups *backups, const char *key);
 
-/* The verifier embeds this struct, and sets the first two fields. */
+/* The verifier owns this struct, and sets the first two fields. */
 struct node_deleter {
     struct node_backups *backups;
     struct retention_history history;

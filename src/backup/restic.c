@@ -12,7 +12,6 @@
 
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
-#include "backup/verify.h"
 #include "base/advice_json.h"
 #include "base/json.h"
 #include "encryption/keys/sealing.h"
@@ -35,6 +34,7 @@ static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text 
 struct node_restics {
     const struct node_flows *flows;
     const struct node_pool *pool;
+    node_restic_damage_fn *on_damage;
     TAILQ_HEAD(, node_restic) jobs;
     struct os_timer timer;
     char work[OS_PATH_MAX];
@@ -135,6 +135,16 @@ static void wait_for_turn(struct node_restic *job)
     os_timer_after(&job->restics->timer, ppn_ms(0));
 }
 
+static void report_damage(const struct node_restic *job, const json_t *answer)
+{
+    const struct node_restics *restics = job->restics;
+    const char *location = ppn_json_text(json_object_get(job->order, "place"), "location");
+
+    if (restics->on_damage != NULL)
+        restics->on_damage(restics->flows->backups, location, ppn_json_text(job->order, "snapshot"),
+                           json_object_get(answer, "suspects"));
+}
+
 static void take_answer(struct node_restic *job, const json_t *answer)
 {
     static struct vm_manifest manifest;
@@ -157,10 +167,7 @@ static void take_answer(struct node_restic *job, const json_t *answer)
         node_remote_job_hang_up(job->remote);
     } else {
         if (failed ? failure.code == PPN_ERROR_CORRUPT : json_object_get(answer, "damage") != NULL)
-            node_verify_suspect(job->restics->flows->backups,
-                                ppn_json_text(json_object_get(job->order, "place"), "location"),
-                                ppn_json_text(job->order, "snapshot"),
-                                json_object_get(answer, "suspects"));
+            report_damage(job, answer);
         finish(job, &result, failed ? &failure : NULL);
     }
     free(snapshots);
@@ -422,6 +429,11 @@ struct node_restics *node_restics_open(const struct node_flows *flows)
                    pool->options.state_dir);
     os_timer_init(&restics->timer, pool->loop, go_on, restics);
     return restics;
+}
+
+void node_restics_listen(struct node_restics *restics, node_restic_damage_fn *on_damage)
+{
+    restics->on_damage = on_damage;
 }
 
 void node_restics_close(struct node_restics *restics)

@@ -79,5 +79,9 @@ void node_restic_cancel(struct node_restic *job);
 
 /* `flows` must stay valid. NULL: out of memory. */
 struct node_restics *node_restics_open(const struct node_flows *flows);
+/* Sets who is told when a job runs into damage. `backup` may be "", and `pieces` NULL. */
+typedef void node_restic_damage_fn(struct node_backups *backups, const char *location,
+                                   const char *backup, const json_t *pieces);
+void node_restics_listen(struct node_restics *restics, node_restic_damage_fn *on_damage);
 /* Jobs that are left get CLOSED. NULL is allowed. */
 void node_restics_close(struct node_restics *restics);

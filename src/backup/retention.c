@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "backup/schedule_setting.h"
-#include "backup/verify.h"
+#include "backup/verify_record.h"
 #include "base/log.h"
 #include "node/vms/directory.h"
 

@@ -10,7 +10,7 @@
 #include "backup/backup.h"
 #include "backup/deletion.h"
 #include "backup/escrow.h"
-#include "backup/verify.h"
+#include "backup/verify_record.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/passkey_check.h"

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/deletion.h"
+#include "backup/verify.h"
 #include "backup/verify_state.h"
 #include "node/api/action.h"
 #include "node/api/remote.h"

@@ -9,6 +9,7 @@
 #include "backup/schedule_state.h"
 #include "backup/usb_client.h"
 #include "backup/verify.h"
+#include "backup/verify_record.h"
 #include "base/log.h"
 #include "base/retry.h"
 #include "node/pool/shared_settings.h"

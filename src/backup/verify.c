@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/deletion.h"
 #include "backup/usb_client.h"
+#include "backup/verify_record.h"
 #include "backup/verify_state.h"
 #include "node/api/action.h"
 #include "os/os_random.h"
@@ -39,18 +41,6 @@ enum ppn_error node_verifier_of(const struct node_pool *pool, const struct resti
 static struct ppn_instant now_of(const struct node_verifier *verifier)
 {
     return os_now(verifier->backups->flows->pool->loop);
-}
-
-void verify_pause(struct node_verifier *verifier, const char *key)
-{
-    struct verify_pause *oldest = verifier->pauses;
-
-    for (size_t i = 0; i < NODE_REPOSITORIES_MAX; i++)
-        if (ppn_before(verifier->pauses[i].until, oldest->until))
-            oldest = &verifier->pauses[i];
-
-    (void)ppn_text_copy(oldest->key, sizeof(oldest->key), key);
-    oldest->until = ppn_after(now_of(verifier), ppn_seconds(BACKUP_HOUR_S));
 }
 
 static bool is_paused(const struct node_verifier *verifier, const char *key)
@@ -118,7 +108,7 @@ static bool is_busy(const struct node_verifier *verifier)
         if (!node_task_finished(task) && node_task_kind_of(task) == &verify_task_kind)
             return true;
 
-    return verifier->probe != NULL || verifier->beginning || verifier->deleter.job != NULL ||
+    return verifier->probe != NULL || verifier->beginning || verifier->deleter->job != NULL ||
            verifier->backups->first != NULL || flows->pool->load.power == PPN_POWER_BATTERY;
 }
 
@@ -130,7 +120,7 @@ static void attend(struct node_verifier *verifier, const struct restic_repositor
     struct ppn_failure ignored; /* the next look tries again */
 
     restic_repository_key(repo->location.text, key);
-    node_deleter_work(&verifier->deleter, repo, !is_busy(verifier) && !is_paused(verifier, key));
+    node_deleter_work(verifier->deleter, repo, !is_busy(verifier) && !is_paused(verifier, key));
     if (is_busy(verifier) || is_paused(verifier, key))
         return;
 
@@ -187,16 +177,22 @@ bool node_verifier_open(struct node_backups *backups, struct node_report *report
                         struct retention_history history)
 {
     struct node_verifier *verifier = calloc(1, sizeof(*verifier));
-    if (verifier == NULL)
+    struct node_deleter *deleter = calloc(1, sizeof(*deleter));
+    if (verifier == NULL || deleter == NULL) {
+        free(verifier);
+        free(deleter);
         return false;
+    }
 
+    verifier->deleter = deleter;
     backups->verifier = verifier;
-    verifier->backups = verifier->deleter.backups = backups;
+    verifier->backups = verifier->deleter->backups = backups;
     verifier->report = report;
-    verifier->deleter.history = history;
+    verifier->deleter->history = history;
     verifier->watch = (struct node_shared_watch){.changed = on_settings, .context = verifier};
 
     node_tasks_register(backups->flows->tasks, &verify_task_kind, verifier);
+    node_restics_listen(backups->restics, node_verify_suspect);
     node_shared_watch(backups->shared, &verifier->watch);
     os_timer_init(&verifier->timer, backups->flows->pool->loop, look, verifier);
     on_settings(verifier);
@@ -210,8 +206,10 @@ void node_verifier_close(struct node_backups *backups)
     os_timer_stop(&verifier->timer);
     node_shared_unwatch(backups->shared, &verifier->watch);
     node_restic_cancel(verifier->probe);
-    node_restic_cancel(verifier->deleter.job);
+    node_restic_cancel(verifier->deleter->job);
 
+    sodium_memzero(verifier->deleter, sizeof(*verifier->deleter));
+    free(verifier->deleter);
     sodium_memzero(verifier, sizeof(*verifier));
     free(verifier);
     backups->verifier = NULL;

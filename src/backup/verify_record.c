@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
-/* The record of a destination's verifications. docs/internals/backups.md lists its fields. */
+#include "backup/verify_record.h"
 
 #include <stdio.h>
 
+#include "backup/restic/restic_snapshot.h"
 #include "backup/verify_state.h"
 #include "base/json.h"
 #include "base/number.h"
@@ -56,6 +57,19 @@ static bool is_set(const json_t *object, const char *key)
 }
 
 /* ---- what is due ---- */
+
+void verify_pause(struct node_verifier *verifier, const char *key)
+{
+    struct verify_pause *oldest = verifier->pauses;
+
+    for (size_t i = 0; i < NODE_REPOSITORIES_MAX; i++)
+        if (ppn_before(verifier->pauses[i].until, oldest->until))
+            oldest = &verifier->pauses[i];
+
+    (void)ppn_text_copy(oldest->key, sizeof(oldest->key), key);
+    oldest->until =
+        ppn_after(os_now(verifier->backups->flows->pool->loop), ppn_seconds(BACKUP_HOUR_S));
+}
 
 static uint64_t last_forgotten(const struct node_backups *backups, const char *key)
 {

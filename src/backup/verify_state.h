@@ -4,10 +4,17 @@
 /* What the parts of verify.h share: verify.c starts the work, verify_task.c runs a verification, and
  * verify_record.c keeps its results. */
 
-#include "backup/deletion.h"
+#include "backup/core/backup_verify.h"
 #include "backup/flow.h"
-#include "backup/verify.h"
+#include "backup/report.h"
+#include "backup/repository.h"
 #include "node/pool/shared_settings.h"
+#include "node/tasks/tasks.h"
+
+/* Private shared settings. Each name ends with the destination's key. */
+#define VERIFY_RECORD_PREFIX  "backup-verified/"
+#define VERIFY_LIMIT_PREFIX   "backup-verify-limit/"
+#define VERIFY_SUSPECT_PREFIX "backup-suspect/"
 
 #define NODE_VERIFY_KIND "verify-backups"
 
@@ -16,7 +23,7 @@ enum { VERIFY_DAMAGED_MAX = 3000 }; /* backups that a record names; it must fit 
 struct node_verifier {
     struct node_backups *backups;
     struct node_report *report;
-    struct node_deleter deleter;
+    struct node_deleter *deleter;
     struct node_shared_watch watch;
     struct os_timer timer;
 
@@ -42,7 +49,7 @@ const json_t *verify_get(const struct node_backups *backups, const char *prefix,
 enum ppn_error verify_set(const struct node_backups *backups, const char *prefix, const char *key,
                           json_t *value, node_shared_done_fn *done, void *context,
                           struct ppn_failure *failure) PPN_CHECK;
-/* Reads a time from a setting, within the range of core/backup_keep.h. */
+/* Reads a time from a setting, within the range of backup/core/backup_keep.h. */
 int64_t verify_time(const json_t *object, const char *key);
 
 struct backup_verify_facts verify_facts(const struct node_backups *backups,

@@ -6,6 +6,8 @@
 #include <sodium.h>
 #include <stdio.h>
 
+#include "backup/deletion.h"
+#include "backup/verify_record.h"
 #include "backup/verify_state.h"
 #include "base/json.h"
 #include "base/step.h"
@@ -97,7 +99,7 @@ static void on_recorded(void *context, const struct ppn_failure *failure)
 
 static void write_history(const struct verification *work)
 {
-    const struct retention_history *history = &work->verifier->deleter.history;
+    const struct retention_history *history = &work->verifier->deleter->history;
     struct retention_entry entry = {.action = "repair backups",
                                     .failed = json_object_get(work->answer, "obstacle") != NULL};
     uint64_t files = ppn_json_count(work->answer, "damaged_files");

@@ -19,6 +19,8 @@ await visit("n1", async (here) => {
 
   await here.step("a restore lists its gaps", async () => {
     await button(page, "Restore a VM").click();
+    const usb = await dialog.getByRole("option", { name: /usb/ }).getAttribute("value");
+    await dialog.getByRole("combobox", { name: "Destination" }).selectOption(usb);
     const old = await dialog.getByRole("option", { name: /^old / }).getAttribute("value");
     await dialog.getByRole("combobox", { name: "VM", exact: true }).selectOption(old);
     await dialog.getByLabel("Name of the new VM").fill("partial");

@@ -38,7 +38,7 @@ struct backup_verify_facts {
     int64_t failed_ms;    /* the last attempt failed, or could not repair; 0 after a success */
     int64_t suspected_ms; /* a job met unknown damage, since the last verification */
     int64_t found_ms;     /* the latest damage was found */
-    bool dangling;        /* see restic/restic_survey.h */
+    bool dangling;        /* see backup/restic/restic_survey.h */
     bool outdated;        /* backups were made or deleted since the damage was surveyed */
     bool prunes, full;    /* PPN deletes backups there; the last backup found no space */
 };

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the pool knows about the damage in each destination, from its verifications (verify.h).
+ * docs/internals/backups.md lists the fields of the record. */
+
+#include "backup/report_event.h"
+
+struct node_backups;
+
+/* Reports that a job has met damage, in this backup or, with "", elsewhere in the destination.
+ * `pieces` is the "suspects" of its answer, or NULL. */
+void node_verify_suspect(struct node_backups *backups, const char *location, const char *backup,
+                         const json_t *pieces);
+
+/* Whether the backup is known to be damaged. `lost_bytes` may be NULL. */
+bool node_verify_is_damaged(const struct node_backups *backups, const char *key, const char *backup,
+                            uint64_t *lost_bytes);
+/* Whether a VM with this REPORT_MADE needs a new backup now. True at most once after each repair. */
+bool node_verify_needs_backup(const struct node_backups *backups, const struct report_event *made);
+/* False while the record may not name all damaged backups: there are too many, or newer backups may
+ * share damage that could not be repaired. */
+bool node_verify_may_forget(const struct node_backups *backups, const char *key);
+/* False while restic would refuse. If the destination is `full`, the write-off is brought forward. */
+bool node_verify_may_prune(const struct node_backups *backups, const char *key, bool full);
+
+/* The texts are valid until the loop's next turn. */
+struct verify_status {
+    int64_t found_ms;
+    bool recent; /* the damage was found within BACKUP_DAMAGE_S */
+    uint64_t damaged_files, damaged_backups;
+    uint64_t lost_backups;       /* by that damage; they are no longer listed */
+    char vm[PPN_NAME_MAX + 1];   /* a VM whose latest backup there is damaged, or "" */
+    const char *note, *obstacle; /* why the verification or the repair failed, or "" */
+};
+
+struct verify_status node_verify_status(const struct node_backups *backups, const char *key);
+/* The destination's "verification", as in openapi.yaml. */
+json_t *node_verify_json(const struct node_backups *backups, const struct restic_repository *repo);
