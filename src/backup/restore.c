@@ -41,7 +41,7 @@ static void *begin(void *context, const struct node_clone_fetch *fetch, struct p
     struct node_restic_request request = {&repo, fetching, on_done, on_progress, 0};
     if (fetching != NULL) {
         fetching->fetch = *fetch;
-        fetching->job = (fetch->order->accept_gaps ? node_restic_salvage : node_restic_fetch)(
+        fetching->job = (fetch->order->accept_damage ? node_restic_salvage : node_restic_fetch)(
             node_backups_restics(context), &request, fetch->order->backup, fetch->folder);
         if (fetching->job != NULL)
             return fetching;

@@ -148,7 +148,7 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     struct ppn_vm_config *config = &restore->order.manifest.config;
     struct ppn_vm_info other;
     node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
-    restore->order.accept_gaps = restore->arguments.accept_damage;
+    restore->order.accept_damage = restore->arguments.accept_damage;
     restore->order.stopped = restore->arguments.stopped;
     restore->hardware_id = manifest->config.demand.hardware_id;
     choose_name(flows, config->name);

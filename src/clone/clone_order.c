@@ -30,8 +30,6 @@ static const struct ppn_field order_rows[] = {
     {ORDER(snapshot, "snapshot", TEXT)},
     {ORDER(repo, "place", TEXT)},
     {ORDER(backup, "backup", TEXT)},
-    {PPN_FIELD(struct node_clone_order, accept_gaps, "accept_gaps", BOOL),
-     .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {ORDER(ports, "ports", TEXT)},
     {ORDER(stopped, "stopped", BOOL)},
     {PPN_FIELD(struct node_clone_order, accept_damage, "accept_damage", BOOL),

@@ -23,7 +23,6 @@ struct node_clone_order {
     /* For a restore: its source, and the ports that the original published ("80:8080/tcp
      * example.org"). */
     char repo[256], backup[65];
-    bool accept_gaps; /* restore what is readable of a damaged backup */
     char ports[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + 1)];
 };
 
