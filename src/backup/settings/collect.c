@@ -9,6 +9,7 @@
 #include "backup/phrase.h"
 #include "backup/schedule_setting.h"
 #include "backup/settings/record.h"
+#include "backup/verify.h"
 #include "base/json.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"
@@ -119,9 +120,13 @@ static json_t *destinations_json(const struct node_flows *flows, json_t *secrets
     json_t *destinations = json_array();
     struct restic_repository repo;
     for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);) {
+        char name[sizeof(VERIFY_LIMIT_PREFIX) + RESTIC_REPOSITORY_KEY_TEXT] = VERIFY_LIMIT_PREFIX;
+        restic_repository_key(repo.location.text, name + strlen(name));
+        const json_t *limit = json_object_get(node_shared_get(flows->shared, name), "bytes");
+
         (void)json_array_append_new(
-            destinations,
-            json_pack("{ss ss}", "location", repo.location.text, "repository", repo.repository));
+            destinations, json_pack("{ss ss sO*}", "location", repo.location.text, "repository",
+                                    repo.repository, "verify_limit", limit));
         if (repo.location.kind != RESTIC_FOLDER)
             (void)ppn_json_put(secrets, repo.location.text, restic_repository_json(&repo));
     }

@@ -104,6 +104,25 @@ static const char *new_location(const struct plan *plan, const char *location)
     return plan_provides(plan, "destination", location) ? location : "";
 }
 
+/* The limit may be there because the link is metered. */
+static void add_verify_limit(const struct plan *plan, const json_t *destination)
+{
+    const char *old = ppn_json_text(destination, "location"), *location = new_location(plan, old);
+    const json_t *limit = json_object_get(destination, "verify_limit");
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    if (!json_is_integer(limit) || location[0] == '\0')
+        return;
+
+    json_t *item = plan_add(plan, "verify-limit", "Verification limit of", location);
+    restic_repository_key(location, key);
+    if (json_object_get(known_destination(plan, old), "verify_limit") == NULL)
+        plan_ready(plan, item,
+                   json_pack("[o]", plan_call("POST", json_pack("{sO}", "limit_bytes", limit),
+                                              "/v1/backup-places/%s/verify-limit", key)));
+    if (json_integer_value(limit) == 0)
+        plan_note(item, PLAN_NO_ADVICE, "Automatic verification is off.");
+}
+
 static void add_schedule(const struct plan *plan, const json_t *schedule)
 {
     json_t *item = plan_add(plan, "schedule", "Backup schedule", "");
@@ -219,6 +238,7 @@ json_t *restore_plan(const struct restore_inputs *inputs)
     plan_access(&plan);
     plan_each(&plan, "alerts", add_alert);
     plan_each(&plan, "destinations", add_destination);
+    plan_each(&plan, "destinations", add_verify_limit);
     plan_vms(&plan);
     if (json_object_get(old, "schedule") != NULL)
         add_schedule(&plan, json_object_get(old, "schedule"));

@@ -3,7 +3,6 @@
 
 /* What the parts of the planner share. */
 
-#include "backup/settings/plan.h"
 #include "base/json.h"
 #include "base/step.h"
 

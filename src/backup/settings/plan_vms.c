@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "backup/core/backup_keep.h"
+#include "backup/settings/plan.h"
 #include "backup/settings/plan_item.h"
 #include "base/publication.h"
 #include "devices/people/people.h"

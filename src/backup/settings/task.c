@@ -6,6 +6,7 @@
 #include "admission/admission.h"
 #include "backup/settings/apply.h"
 #include "backup/settings/collect.h"
+#include "backup/settings/plan.h"
 #include "backup/settings/plan_item.h"
 #include "backup/settings/source.h"
 #include "base/advice_json.h"
