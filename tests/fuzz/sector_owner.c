@@ -8,10 +8,9 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/slice.h"
+#include "fuzz.h"
 
 enum { COUNT = 16 };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static bool read_input(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
