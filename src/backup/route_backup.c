@@ -225,9 +225,8 @@ static json_t *backup_json(const struct restic_snapshot *snapshot, const struct 
     restic_repository_key(listing->repo, key);
     bool damaged = node_verify_is_damaged(listing->backups, key, snapshot->id, &lost_bytes);
     ppn_request_id_text(&snapshot->vm, vm);
-    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:I}", "id", snapshot->id,
-                     "vm", vm,
-                     "name", snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms,
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:I}", "id", snapshot->id, "vm",
+                     vm, "name", snapshot->name, "time_unix_ms", (json_int_t)snapshot->unix_ms,
                      "data_bytes", (json_int_t)snapshot->data_bytes, "sequence",
                      (json_int_t)snapshot->sequence, "this_pool",
                      ppn_hash_equal(&snapshot->pool, pool), "encrypted",
@@ -420,10 +419,10 @@ static void run_key(const struct node_call *call)
     node_guest_range_text(&range, range_text);
     api_reply_json(call->request,
                    json_pack("{s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool_id", id,
-                             "guest_range", range_text, "pool",
-                             call->flows->pool->network_name, "place", repo_json(repo), "password",
-                             repo->password, "s3_key_id", repo->s3_key_id, "s3_secret",
-                             repo->s3_secret, "s3_region", repo->s3_region, "ca", repo->ca));
+                             "guest_range", range_text, "pool", call->flows->pool->network_name,
+                             "place", repo_json(repo), "password", repo->password, "s3_key_id",
+                             repo->s3_key_id, "s3_secret", repo->s3_secret, "s3_region",
+                             repo->s3_region, "ca", repo->ca));
 }
 
 const struct node_action node_action_repository_key = {

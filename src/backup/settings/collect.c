@@ -9,7 +9,7 @@
 #include "backup/phrase.h"
 #include "backup/schedule_setting.h"
 #include "backup/settings/record.h"
-#include "backup/verify.h"
+#include "backup/verify_state.h"
 #include "base/json.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"

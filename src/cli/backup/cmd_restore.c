@@ -198,11 +198,11 @@ static int restore_in_place(const struct restore *restore, const char *text)
     cli_when_text(time_of(backup), when);
     (void)fprintf(stderr, "Taking %s back to how it was %s (backup %.8s).\n", cli_text(vm, "name"),
                   when, cli_text(backup, "id"));
-    return cli_task_run_on(
-        restore->cli, &restore->task, cli_text(vm, "id"), "restore",
-        json_pack("{ss ss so*}", "place", restore->location, "backup", cli_text(backup, "id"),
-                  "accept_damage", restore->accept_damage ? json_true() : NULL),
-        NULL);
+    return cli_task_run_on(restore->cli, &restore->task, cli_text(vm, "id"), "restore",
+                           json_pack("{ss ss so*}", "place", restore->location, "backup",
+                                     cli_text(backup, "id"), "accept_damage",
+                                     restore->accept_damage ? json_true() : NULL),
+                           NULL);
 }
 
 /* With settings, one task restores everything. Without them, each VM gets its own task and output,
@@ -216,7 +216,8 @@ static int carry_out(const struct restore *restore, const json_t *plan)
     for (size_t i = 0; i < json_array_size(items); i++) {
         const json_t *item = json_array_get(items, i);
         const json_t *backup = ppn_json_item(restore->backups, "id", cli_text(item, "backup"));
-        if (strcmp(cli_text(item, "kind"), "vm") != 0 || strcmp(cli_text(item, "state"), "ready") != 0)
+        if (strcmp(cli_text(item, "kind"), "vm") != 0 ||
+            strcmp(cli_text(item, "state"), "ready") != 0)
             continue;
 
         int one = backup == NULL ? none_found(restore, cli_text(item, "name"))
@@ -303,7 +304,8 @@ static int take_settings(const struct cli_arg *arg)
 
 static int take_skip(const struct cli_arg *arg)
 {
-    if (json_array_append_new(json_object_get(pool_request(), "skip"), json_string(arg->value)) != 0)
+    if (json_array_append_new(json_object_get(pool_request(), "skip"), json_string(arg->value)) !=
+        0)
         return cli_usage(arg->cli, "--skip takes an item that --dry-run lists");
     return CLI_OK;
 }

@@ -187,15 +187,19 @@ Test(requests, images_the_trash_logins_and_restores)
     expect(API_POST, "/v1/backup-places/k/verify", "{" ID ",'share':1}", "invalid");
     expect(API_POST, "/v1/backup-places/k/verify-limit", "{'limit_bytes':-1}", "invalid");
     expect(API_POST, "/v1/restores", "{" ID ",'backup':'" HASH "'}", "{'backup':'" HASH "'}");
-    expect(API_POST, "/v1/vms/web/recovery-points/x/restore", "{" ID ",'node':'n2'}", "{'node':'n2'}");
+    expect(API_POST, "/v1/vms/web/recovery-points/x/restore", "{" ID ",'node':'n2'}",
+           "{'node':'n2'}");
     expect(API_POST, "/v1/vms/web/recovery-points/x/restore", "{" ID "}", "invalid");
-    expect(API_POST, "/v1/copies/web/recovery-points/x", "{" ID ",'step':'open'}", "{'step':'open'}");
+    expect(API_POST, "/v1/copies/web/recovery-points/x", "{" ID ",'step':'open'}",
+           "{'step':'open'}");
     expect(API_POST, "/v1/copies/web/recovery-points/x", "{" ID ",'step':'write'}", "invalid");
-    expect(API_POST, "/v1/vms/web/scrub", "{" ID ",'accept_damage':true}", "{'accept_damage':true}");
+    expect(API_POST, "/v1/vms/web/scrub", "{" ID ",'accept_damage':true}",
+           "{'accept_damage':true}");
     expect(API_POST, "/v1/vms/web/scrub", "{" ID ",'accept_damage':1}", "invalid");
     expect(API_POST, "/v1/copies/web/read", "{'first':7,'blocks':[1,2]}", "{'first':7}");
     expect(API_POST, "/v1/copies/web/read", "{'blocks':[-1]}", "invalid");
-    expect(API_POST, "/v1/copies/web/read", "{'blocks':[0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6]}", "invalid");
+    expect(API_POST, "/v1/copies/web/read", "{'blocks':[0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6]}",
+           "invalid");
     expect(API_POST, "/v1/copies/web/scrub", "{'age_ms':-1}", "invalid");
     expect(API_POST, "/v1/restores", "{" ID ",'backup':'0123'}", "invalid");
     expect(API_POST, "/v1/pool-restores", "{" ID ",'settings':'all','skip':['vpn']}",

@@ -49,12 +49,10 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
             {data.ca && " FILE is the server’s certificate."}
           </p>
           <p>
-            Encrypted VMs and keys also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup asks. Before
-            you restore, run sudo ppn unlock --paper and enter the original recovery phrase.
+            Encrypted VMs and keys also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup
+            asks. Before you restore, run sudo ppn unlock --paper and enter the original recovery phrase.
           </p>
-          <p>
-            With PPN OS, press r on a newly installed machine’s screen, and enter the addresses and destination shown above.
-          </p>
+          <p>With PPN OS, press r on a newly installed machine’s screen, and enter the addresses and destination shown above.</p>
           <p class="muted">
             To restore without PPN, open the destination as a restic repository. Each snapshot tagged “complete” holds one VM. The file
             disk/*/N.* contains the Nth MiB of the raw disk, and any MiB without a file is all zeros. The disk size is in manifest.json.
