@@ -228,12 +228,12 @@ static void apply_step(void *work)
     if (step_is(restore, "restore")) {
         json_t *body = json_deep_copy(json_object_get(step, "body"));
         (void)json_object_set(body, "id", json_object_get(item, "task"));
-        step = call = plan_call("POST", body, "/v1/restores");
+        call = plan_call("POST", body, "/v1/restores");
     } else if (step_is(restore, "wait")) {
-        step = call = plan_call("GET", json_null(), "/v1/tasks/%s?node=%s",
-                                ppn_json_text(item, "task"), ppn_json_text(item, "node_id"));
+        call = plan_call("GET", json_null(), "/v1/tasks/%s?node=%s", ppn_json_text(item, "task"),
+                         ppn_json_text(item, "node_id"));
     }
-    restore_apply_begin(&restore->apply, step);
+    restore_apply_begin(&restore->apply, call != NULL ? call : step);
 }
 
 /* ---- reading the destination ---- */
