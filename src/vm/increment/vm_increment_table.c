@@ -101,7 +101,7 @@ static enum ppn_error write_header(struct vm_work *work)
 
     int fd = open_file(work->directory, O_WRONLY);
     scrub_header_encode(work->data, bytes);
-    if (fdatasync(fd) != 0 || !os_write_all(fd, bytes, sizeof(bytes))) {
+    if (fd < 0 || fdatasync(fd) != 0 || !os_write_all(fd, bytes, sizeof(bytes))) {
         free(work->data);
         work->data = NULL;
     }
