@@ -2,7 +2,7 @@
 #pragma once
 
 /* Scrubs the disks of this machine's VMs, and repairs them from their replicas
- * (docs/internals/scrub.md). core/scrub_rules.h has the invariants. The states of a block:
+ * (docs/internals/scrub.md). vm/scrub/core/scrub_rules.h has the invariants. The states of a block:
  *
  *   HEALTHY --a read fails--> SUSPECT --examined--+--> HEALTHY
  *      |                                          +--> DAMAGED --the replica's data matches--> HEALTHY

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs ppn-scrub (helper/scrub_protocol.h) as an operation of a script. */
+/* Runs ppn-scrub (vm/scrub/helper/scrub_protocol.h) as an operation of a script. */
 
 #include "vm/job/vm_script.h"
 #include "vm/scrub/helper/scrub_protocol.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Examines a batch of blocks, and carries out the verdicts of core/scrub_rules.h.
+/* Examines a batch of blocks, and carries out the verdicts of vm/scrub/core/scrub_rules.h.
  *
  *   fetch --> read --> judge --> keep the old data --> pause --> still clean? --> write --> resume
  *              ^                                                                              |
