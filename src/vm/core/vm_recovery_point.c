@@ -26,6 +26,11 @@ bool vm_recovery_snapshot_expired(const struct ppn_request_id *id, const char *n
            now_unix_ms >= vm_recovery_point_expiry_ms(id);
 }
 
+bool vm_recovery_point_is_needed(bool resync, bool good, bool changes_data)
+{
+    return resync && good && changes_data;
+}
+
 const struct vm_recovery_point *vm_recovery_points_find(const struct vm_recovery_points *points,
                                                         const char *name)
 {

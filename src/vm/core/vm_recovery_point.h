@@ -33,6 +33,10 @@ int64_t vm_recovery_point_expiry_ms(const struct ppn_request_id *id);
 bool vm_recovery_snapshot_expired(const struct ppn_request_id *id, const char *name,
                                   int64_t now_unix_ms);
 
+/* Whether a replica must keep its state before it applies an increment. Only a `good` one can, since
+ * a damaged one has given up the checksums that would tell its good blocks from the others. */
+bool vm_recovery_point_is_needed(bool resync, bool good, bool changes_data);
+
 /* NULL: there is no point of that name. */
 const struct vm_recovery_point *vm_recovery_points_find(const struct vm_recovery_points *points,
                                                         const char *name);

@@ -477,8 +477,6 @@ static void await_key(struct vm_script *script)
         vm_script_wait(script, NULL);
 }
 
-/* The metadata is checked before a QEMU opens the disk, and before a round that takes whatever it
- * reads for the guest's writes. */
 static void check_and_connect(struct vm_script *script)
 {
     static vm_script_step *const deep[] = {vm_check_disk,  note_time,          await_key,
@@ -487,7 +485,7 @@ static void check_and_connect(struct vm_script *script)
     const struct vm_session *session = script->owner;
     bool whole = session->request.kind != VM_INCREMENT_CHANGES;
 
-    if (session->off || whole)
+    if (scrub_checks_metadata(session->off, whole))
         vm_script_call(script, session->off && whole ? deep : outer);
     else if (session->request.done)
         vm_check_marked(script);

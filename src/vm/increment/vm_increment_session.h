@@ -129,6 +129,8 @@ void vm_session_open_table(struct vm_script *script);
 json_t *vm_session_table_actions(struct vm_script *script, bool advances);
 /* A step for when the entries that the copy marks have been outdated. */
 void vm_session_commit_table(struct vm_script *script);
+/* A step for when a current entry has been replaced, which a power cut must not undo. */
+void vm_session_sync_table(struct vm_script *script);
 void vm_session_discard_table(struct vm_session *session);
 
 /* ---- vm_increment_export.c ---- */

@@ -128,18 +128,22 @@ json_t *vm_session_table_actions(struct vm_script *script, bool advances)
     return actions;
 }
 
-static void store_point(struct vm_script *script)
+static void enter_point(struct vm_script *script)
 {
     struct vm_session_table *table = &vm_session_of(script)->table;
     struct vm_bitmap_key key = key_of(script, &table->next_point);
-    struct scrub_header *copy = malloc(sizeof(*copy));
 
     table->access.header.point = table->next_point;
     table->access.header.serial++;
     vm_bitmap_name(&key, "", table->bitmap);
+}
+
+static void store_header(struct vm_script *script)
+{
+    struct scrub_header *copy = malloc(sizeof(*copy));
 
     if (copy)
-        *copy = table->access.header;
+        *copy = vm_session_of(script)->table.access.header;
     vm_script_work(script, &(struct vm_work){.run = write_header, .data = copy});
 }
 
@@ -151,11 +155,17 @@ static void check_stored(struct vm_script *script)
 
 void vm_session_commit_table(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {store_point, check_stored, NULL};
+    static vm_script_step *const steps[] = {enter_point, store_header, check_stored, NULL};
     const struct scrub_access *access = &vm_session_of(script)->table.access;
 
     if (access->present && access->writes)
         vm_script_call(script, steps);
+}
+
+void vm_session_sync_table(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {store_header, check_stored, NULL};
+    vm_script_call(script, steps);
 }
 
 /* ---- opening ---- */

@@ -174,16 +174,16 @@ static void add_to_increment(uint64_t block, bool zeros)
     check_written(vm_stream_file_add(&increment, &extent));
 }
 
-/* Adds a checksum to the source table. A mismatch is left to the stream, which has the bitmap. */
-static void learn(const struct vm_checksums_entry *entry)
+/* Adds a checksum to the source table. */
+static enum scrub_reading learn(const struct vm_checksums_entry *entry)
 {
     struct scrub_sum sum;
     if (!request.source.present || !vm_checksum_matches(&entry->sum, &entry->sum) ||
         !vm_chain_cover(chain, entry->block << SCRUB_BLOCK_BITS, SCRUB_BLOCK_BYTES).data)
-        return;
+        return SCRUB_NEW;
 
     memcpy(sum.bytes, entry->sum.bytes, sizeof(sum.bytes));
-    (void)scrub_table_learn(&source_table, (uint32_t)entry->block, &sum, &request.source.damage);
+    return scrub_table_learn(&source_table, (uint32_t)entry->block, &sum, &request.source.damage);
 }
 
 static void compare(uint64_t block)
@@ -191,8 +191,7 @@ static void compare(uint64_t block)
     struct vm_checksum old = table_sum(block);
     struct vm_checksums_entry entry = {block, disk_sum(block, &old)};
     uint8_t bytes[VM_CHECKSUMS_ENTRY];
-    learn(&entry);
-    if (vm_checksum_matches(&entry.sum, &old))
+    if (!scrub_resyncs_block(learn(&entry), !vm_checksum_matches(&entry.sum, &old)))
         return;
     if (request.incomplete && !request.top_only && !vm_checksum_is_zero(&old))
         entry.sum = vm_checksum_unreadable();

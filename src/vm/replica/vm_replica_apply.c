@@ -272,8 +272,10 @@ static bool needs_recovery_point(const struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     const struct vm_replica_increment *increment = increment_of(script);
-    return increment->kind == VM_REPLICA_APPLY_RESYNC && increment->keeps_recovery_point &&
-           vm_replica_state(replica) == VM_REPLICA_GOOD && replica->hashed.listed > 0;
+    return increment->keeps_recovery_point &&
+           vm_recovery_point_is_needed(increment->kind == VM_REPLICA_APPLY_RESYNC,
+                                       vm_replica_state(replica) == VM_REPLICA_GOOD,
+                                       replica->hashed.listed > 0);
 }
 
 /* A commit that ran out of room would leave a replica that cannot start until there is more. */
@@ -294,11 +296,11 @@ static void check_room(struct vm_script *script)
     uint64_t lacking_mib = ppn_disk_lacking_mib(space->total_bytes, free_bytes,
                                                 bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES);
     if (bytes > 0 && lacking_mib > 0 && replica->facts.points.count > 0)
-        vm_script_fail_with(
-            script, PPN_ADVISED(PPN_ERROR_NO_SPACE, PPN_NEXT(LIST_RECOVERY_POINTS, replica->facts.name),
-                                "the disk is too full; free %" PRIu64
-                                " MiB there, or review the recovery points: {next}",
-                                lacking_mib));
+        vm_script_fail_with(script, PPN_ADVISED(PPN_ERROR_NO_SPACE,
+                                                PPN_NEXT(LIST_RECOVERY_POINTS, replica->facts.name),
+                                                "the disk is too full; free %" PRIu64
+                                                " MiB there, or review the recovery points: {next}",
+                                                lacking_mib));
     else if (bytes > 0 && lacking_mib > 0)
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
                        "the disk of the machine with the copy is too full for the VM's changes; "
@@ -367,9 +369,19 @@ static void conclude(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: %s", replica->facts.damage);
 }
 
-vm_script_step *const vm_replica_applying[] = {
-    vm_replica_step_look, check_fit,    finish_last,
-    vm_replica_step_save, receive,      check_record,
-    ask_caller,           inspect_disk, sync_files,
-    check_room,           keep_old_state, open_journal,
-    vm_replica_step_finish, vm_replica_step_tidy, conclude, NULL};
+vm_script_step *const vm_replica_applying[] = {vm_replica_step_look,
+                                               check_fit,
+                                               finish_last,
+                                               vm_replica_step_save,
+                                               receive,
+                                               check_record,
+                                               ask_caller,
+                                               inspect_disk,
+                                               sync_files,
+                                               check_room,
+                                               keep_old_state,
+                                               open_journal,
+                                               vm_replica_step_finish,
+                                               vm_replica_step_tidy,
+                                               conclude,
+                                               NULL};

@@ -6,6 +6,7 @@
  * *visit*: steps that run in a session of vm/increment, and start over if other work goes first. */
 
 #include "vm/increment/vm_increment_session.h"
+#include "vm/scrub/core/scrub_case.h"
 #include "vm/scrub/core/scrub_schedule.h"
 #include "vm/scrub/vm_scrub.h"
 #include "vm/scrub/vm_scrub_helper.h"
@@ -34,14 +35,6 @@ struct vm_scrub_pass {
     struct ppn_request_id snapshot; /* zero: the newest is next */
 };
 
-/* A block that is being examined or repaired. */
-struct vm_scrub_case {
-    enum scrub_action action;
-    enum scrub_action written; /* what the first write was for; SCRUB_LEAVE: none yet */
-    struct scrub_sum written_sum;
-    bool closed;
-};
-
 struct vm_scrub_job {
     struct vm_script script;
     struct vm_scope scope;
@@ -66,7 +59,7 @@ struct vm_scrub_job {
 
     bool accepts;
     uint32_t writes, marked;
-    struct vm_scrub_case cases[SCRUB_BATCH_MAX];
+    struct scrub_case cases[SCRUB_BATCH_MAX];
 
     /* The scheduler collects and resets these. */
     uint64_t read_bytes;

@@ -168,11 +168,11 @@ static void keep_found(struct vm_scrub_job *job, uint32_t blocks)
 
     job->found_next = job->found_count = 0;
     for (uint32_t i = 0; i < job->scanned.count; i++) {
-        uint32_t explained = SCRUB_FLAG_DIRTY;
-        if (!(found[i].flags & SCRUB_FLAG_DAMAGED))
-            explained |= SCRUB_FLAG_UNREPLICATED;
+        uint32_t flags = found[i].flags;
+        bool explained = scrub_is_explained(flags & SCRUB_FLAG_DAMAGED, flags & SCRUB_FLAG_DIRTY,
+                                            flags & SCRUB_FLAG_UNREPLICATED);
 
-        if (!(found[i].flags & explained) && found[i].block < blocks)
+        if (!explained && found[i].block < blocks)
             found[job->found_count++] = found[i];
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Examines a batch of blocks, and carries out the verdicts of vm/scrub/core/scrub_rules.h.
+/* Examines a batch of blocks, and carries out the verdicts of vm/scrub/core/scrub_case.h.
  *
  *   fetch --> read --> judge --> keep the old data --> pause --> still clean? --> write --> resume
  *              ^                                                                              |
@@ -20,10 +20,7 @@
 #include "vm/scrub/vm_scrub_job.h"
 #include "vm/scrub/vm_scrub_replaced.h"
 
-enum {
-    WRITES_MAX = 3, /* for one block; all but the first relocate its sectors */
-    CHECK_LASTS_S = 60
-};
+enum { CHECK_LASTS_S = 60 };
 
 static void log_step(const struct vm_script *script, const char *step)
 {
@@ -63,16 +60,16 @@ static struct scrub_facts facts_of(const struct vm_scrub_job *job, uint32_t i,
                                 .accept = job->accepts};
 }
 
-static uint32_t sectors_to_write(const struct vm_scrub_job *job, uint32_t i,
-                                 enum scrub_action action)
+static struct scrub_sectors sectors_of(const struct vm_scrub_job *job, uint32_t i)
 {
     const struct scrub_block *block = &job->helper.shared->batch[i];
-    uint32_t sectors = action == SCRUB_LEAVE ? 0 : block->unreadable;
+    struct scrub_sectors sectors = {.unreadable = block->unreadable,
+                                    .rewritable = block->rewritable};
 
-    for (uint32_t sector = 0; action == SCRUB_REPAIR && sector < SCRUB_SECTORS; sector++) {
+    for (uint32_t sector = 0; sector < SCRUB_SECTORS; sector++) {
         uint64_t at = scrub_sector_offset(0, sector);
         if (memcmp(block->data + at, job->fetch.fetched[i].data + at, SCRUB_SECTOR_BYTES) != 0)
-            sectors |= 1u << sector;
+            sectors.differing |= 1u << sector;
     }
     return sectors;
 }
@@ -80,31 +77,15 @@ static uint32_t sectors_to_write(const struct vm_scrub_job *job, uint32_t i,
 /* Chooses the action for one block, and returns its new state. */
 static enum scrub_state judge_case(struct vm_scrub_job *job, uint32_t i, enum scrub_state recorded)
 {
-    struct vm_scrub_case *one = &job->cases[i];
-    struct scrub_block *block = &job->helper.shared->batch[i];
+    struct scrub_case *one = &job->cases[i];
     struct scrub_facts facts = facts_of(job, i, recorded);
+    struct scrub_sectors sectors = sectors_of(job, i);
     struct scrub_range range = {job->fetch.blocks[i], job->fetch.blocks[i] + 1, SCRUB_DAMAGED};
 
-    if (one->written != SCRUB_LEAVE && facts.readable &&
-        (facts.dirty || scrub_sum_equal(&facts.disk, &one->written_sum))) {
-        if (one->written != SCRUB_ADOPT)
-            scrub_ranges_set(one->written == SCRUB_REPAIR ? &job->repaired : &job->accepted, range);
-        return SCRUB_HEALTHY;
-    }
-
-    /* Data that disk.qcow2 no longer maps has no place to be written to, but can be given up. */
-    struct scrub_verdict verdict = scrub_judge(&facts);
-    if (job->accepts && (sectors_to_write(job, i, verdict.action) & ~block->rewritable))
-        verdict.action = SCRUB_ACCEPT_ZEROS;
-
-    uint32_t sectors = sectors_to_write(job, i, verdict.action);
-    if ((sectors & ~block->rewritable) ||
-        (verdict.action != SCRUB_LEAVE && job->writes == WRITES_MAX))
-        return SCRUB_LOST;
-
-    one->action = verdict.action;
-    block->to_write = sectors;
-    return verdict.state;
+    enum scrub_state state = scrub_case_judge(one, &facts, &sectors, job->writes);
+    if (one->verified && one->written != SCRUB_ADOPT)
+        scrub_ranges_set(one->written == SCRUB_REPAIR ? &job->repaired : &job->accepted, range);
+    return state;
 }
 
 static void record(struct vm_instance *instance, uint32_t block, enum scrub_state state)
@@ -128,15 +109,13 @@ static void judge(struct vm_script *script)
     bool acts = false;
 
     for (uint32_t i = 0; i < job->fetch.count; i++) {
-        struct vm_scrub_case *one = &job->cases[i];
+        const struct scrub_case *one = &job->cases[i];
         uint32_t block = job->fetch.blocks[i];
 
-        one->action = SCRUB_LEAVE;
-        job->helper.shared->batch[i].to_write = 0;
         if (!one->closed)
             record(instance, block,
                    judge_case(job, i, scrub_ranges_state(&vm_damage_of(instance)->ranges, block)));
-        one->closed = one->action == SCRUB_LEAVE;
+        job->helper.shared->batch[i].to_write = one->to_write;
         acts |= !one->closed;
     }
 
@@ -154,7 +133,7 @@ static void keep_old_data(struct vm_script *script)
     vm_replaced_save(script, job->helper.shared->batch, job->fetch.count);
 }
 
-/* QEMU does not see the write, so the blocks are marked for the replica and the backups, which may
+/* QEMU does not see the write, so the blocks are marked for the consumers that may
  * have other data. That is done first, because a crash must not leave a change unmarked. */
 static void mark_next(struct vm_script *script)
 {
@@ -170,6 +149,17 @@ static void mark_next(struct vm_script *script)
         vm_session_mark(script, scrub_sector_offset(job->fetch.blocks[i], 0), SCRUB_BLOCK_BYTES);
 }
 
+static bool needs_marks(const struct vm_scrub_job *job, const char *bitmap)
+{
+    if (!strstr(bitmap, "/" VM_INCREMENT_REPLICA "/"))
+        return !strstr(bitmap, "/" VM_INCREMENT_SCRUB "/");
+
+    for (uint32_t i = 0; i < job->fetch.count; i++)
+        if (scrub_case_outdates_replica(&job->cases[i]))
+            return true;
+    return false;
+}
+
 static void merge_marks(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -179,7 +169,7 @@ static void merge_marks(struct vm_script *script)
 
     for (size_t i = 0; i < json_array_size(all); i++) {
         const char *name = ppn_json_text(json_array_get(all, i), "name");
-        if (!strstr(name, "/" VM_INCREMENT_SCRUB "/"))
+        if (needs_marks(vm_scrub_visitor(script), name))
             vm_block_add_merge(actions, &(struct vm_block_copy){.node = session->names.marks,
                                                                 .bitmap = session->names.marks,
                                                                 .target = VM_INCREMENT_NODE,
@@ -220,11 +210,12 @@ static void pause_guest(struct vm_script *script)
         vm_control_pause(script);
 }
 
-static void compose(struct scrub_block *block, const struct vm_scrub_fetched *fetched)
+static void compose(struct scrub_block *block, const struct vm_scrub_fetched *fetched,
+                    uint32_t sectors)
 {
     for (uint32_t sector = 0; sector < SCRUB_SECTORS; sector++) {
         uint64_t at = scrub_sector_offset(0, sector);
-        if (block->to_write >> sector & 1)
+        if (sectors >> sector & 1)
             memcpy(block->data + at, fetched->data + at, SCRUB_SECTOR_BYTES);
     }
 }
@@ -234,23 +225,20 @@ static void write_blocks(struct vm_script *script)
     struct vm_scrub_job *job = vm_scrub_visitor(script);
 
     for (uint32_t i = 0; i < job->fetch.count; i++) {
-        struct vm_scrub_case *one = &job->cases[i];
+        struct scrub_case *one = &job->cases[i];
         struct scrub_block *block = &job->helper.shared->batch[i];
-        if (one->closed || (block->at.flags & SCRUB_FLAG_DIRTY))
+        if (!scrub_case_may_write(one, block->at.flags & SCRUB_FLAG_DIRTY))
             continue;
 
-        if (one->action != SCRUB_ACCEPT_ZEROS)
-            compose(block, &job->fetch.fetched[i]);
+        compose(block, &job->fetch.fetched[i], one->from_replica);
         block->at.flags |= SCRUB_FLAG_WRITE;
-        one->written_sum = scrub_sum_of(block->data);
-        if (one->written == SCRUB_LEAVE)
-            one->written = one->action;
+        scrub_case_write(one, scrub_sum_of(block->data));
     }
 
     log_step(script, "write");
     vm_scrub_run(script, &(struct scrub_order){.operation = SCRUB_OP_WRITE,
                                                .batch_count = job->fetch.count,
-                                               .relocates = job->writes++ > 0});
+                                               .relocates = scrub_write_relocates(job->writes++)});
 }
 
 void vm_scrub_resume_guest(struct vm_instance *instance)
@@ -298,7 +286,7 @@ static void visit(struct vm_script *script)
         keep_old_data, vm_session_open_marks, mark_next, vm_block_query_nodes, merge_marks,
         announce_pause, await_record, sync_disk,
         pause_guest, vm_scrub_filter, write_blocks, resume_guest,
-        vm_scrub_need_table, vm_session_clean, sync_disk, verify, NULL};
+        vm_scrub_need_table, vm_session_clean, sync_disk, vm_session_sync_table, verify, NULL};
     /* clang-format on */
     vm_scrub_visit(script, steps);
 }

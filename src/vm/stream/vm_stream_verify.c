@@ -65,10 +65,27 @@ static bool verify_block(struct vm_stream_verifier *verifier, uint64_t from, uin
     return scrub_may_send(reading, recorded, verifier->source->resyncs_replica);
 }
 
+/* The damage record also applies to blocks that have no entry, and when there is no table at all. */
+static bool record_allows(struct vm_stream_verifier *verifier, uint32_t first, uint32_t end)
+{
+    const struct scrub_ranges *damage = &verifier->source->table.damage;
+    const struct scrub_range *range = scrub_ranges_from(damage, first);
+
+    for (; range && range->first < end; range = scrub_ranges_from(damage, range->end)) {
+        if (!scrub_may_send(SCRUB_NEW, range->state, verifier->source->resyncs_replica)) {
+            verifier->next_block = range->first > first ? range->first : first;
+            return false;
+        }
+    }
+    return true;
+}
+
 bool vm_stream_verify(struct vm_stream_verifier *verifier, uint64_t from, uint64_t to,
                       const uint8_t *data)
 {
     uint32_t first = (uint32_t)(from >> SCRUB_BLOCK_BITS), end = scrub_blocks(to);
+    if (!record_allows(verifier, first, end))
+        return false;
     if (!verifier->source->table.present)
         return true;
 

@@ -22,7 +22,26 @@ enum scrub_reading scrub_check(const struct scrub_entry *entry, const struct scr
 
 bool scrub_may_send(enum scrub_reading reading, enum scrub_state recorded, bool resync)
 {
-    return reading != SCRUB_MISMATCH && !(resync && recorded == SCRUB_UNDECIDED);
+    /* A write to one part of a damaged block retires its checksum, but leaves the damage. Only a
+     * resync would send the other parts. */
+    return reading != SCRUB_MISMATCH && !(resync && recorded > SCRUB_SUSPECT);
+}
+
+/* A disk that has lost a write may equal an outdated replica, which must not count as current then.
+ * Only the stream can tell, because it has the bitmap. */
+bool scrub_resyncs_block(enum scrub_reading reading, bool differs)
+{
+    return differs || reading == SCRUB_MISMATCH;
+}
+
+bool scrub_checks_metadata(bool stopped, bool whole)
+{
+    return stopped || whole;
+}
+
+bool scrub_is_explained(bool damaged, bool dirty, bool unreplicated)
+{
+    return dirty || (!damaged && unreplicated);
 }
 
 static struct scrub_verdict leave(enum scrub_state state)
@@ -55,8 +74,10 @@ static struct scrub_verdict judge_damaged(const struct scrub_facts *facts)
     if (current && replica_has(facts, &facts->entry.sum))
         return (struct scrub_verdict){SCRUB_REPAIR, SCRUB_DAMAGED};
 
-    /* Two copies that agree outvote the checksum. No data changes. */
-    if (facts->readable && replica_has(facts, &facts->disk))
+    /* Two copies that agree outvote the checksum. No data changes. But a disk that has lost a write
+     * also agrees with an outdated replica, or with one that replays old data. */
+    bool has_vote = facts->replica_current && facts->replica_trusted;
+    if (facts->readable && has_vote && replica_has(facts, &facts->disk))
         return (struct scrub_verdict){SCRUB_ADOPT, facts->recorded};
 
     return leave(current && facts->replica == SCRUB_REPLICA_AWAY ? SCRUB_DAMAGED : SCRUB_LOST);

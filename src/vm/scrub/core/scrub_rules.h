@@ -11,7 +11,10 @@
  *    can neither forge data nor replay old data.
  * 2. A block that is dirty in the bitmap is never written.
  * 3. Without the owner's consent, nothing else is written. With it, only unreadable sectors are.
- * 4. Known damage is never sent to a replica or a backup, and never gets a new checksum. */
+ * 4. A block that contradicts its checksum is never sent to a replica or a backup.
+ * 5. A resync sends no block with confirmed damage, even if its checksum is gone.
+ *
+ * tests/sim/scrub checks them, and its mutants.cmake quotes expressions from this folder. */
 
 #include "vm/scrub/core/scrub_ranges.h"
 
@@ -51,6 +54,14 @@ enum scrub_reading scrub_check(const struct scrub_entry *entry, const struct scr
                                enum scrub_state recorded);
 /* Whether a stream may send a block. `resync`: it replaces what differs in the replica. */
 bool scrub_may_send(enum scrub_reading reading, enum scrub_state recorded, bool resync);
+/* Whether a resync hands a block to its stream. `differs`: from the replica's checksum. */
+bool scrub_resyncs_block(enum scrub_reading reading, bool differs);
+/* Whether a session checks the qcow2 metadata first. It must if a QEMU is about to open the disk, or
+ * if it reads the `whole` disk and takes whatever it finds for the guest's writes. */
+bool scrub_checks_metadata(bool stopped, bool whole);
+/* Whether a write explains why a scan has found a block: either it is `damaged`, or it only differs
+ * from the replica. The other two arguments come from the table's and the replica's bitmaps. */
+bool scrub_is_explained(bool damaged, bool dirty, bool unreplicated);
 
 /* ---- for a repair ---- */
 

@@ -13,7 +13,8 @@ enum {
     SCRUB_SLICE_MS = 2000,  /* a round of the replica may have to wait this long */
     SCRUB_REST_FACTOR = 15, /* beside busy guests, it rests this many times as long as it reads */
     SCRUB_REST_MAX_S = 120,
-    SCRUB_BUSY_BYTES_PER_S = 256 * 1024
+    /* On a hard disk that it shares with a scrub, a busy guest gets few small requests through. */
+    SCRUB_BUSY_BYTES_PER_S = 32 * 1024
 };
 
 struct scrub_times {

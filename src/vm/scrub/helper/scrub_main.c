@@ -15,6 +15,7 @@
 #include "unpack/confine.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/job/vm_helper_child.h"
+#include "vm/scrub/core/scrub_case.h"
 #include "vm/scrub/helper/scrub_helper.h"
 #include "vm/scrub/table/scrub_bitmap.h"
 
@@ -118,9 +119,9 @@ static enum ppn_error write_block(struct scrub_helper *helper, struct scrub_bloc
         if ((block->to_write >> sector & 1) && write_sector(helper, block, sector))
             return helper->failure.code;
 
-    /* An entry that stays the same keeps its serial, so that backups continue to check it. */
+    struct scrub_entry entry = {.knowledge = block->knowledge, .sum = block->expected};
     block->sum = scrub_sum_of(block->data);
-    if (block->knowledge != SCRUB_CURRENT || !scrub_sum_equal(&block->sum, &block->expected))
+    if (scrub_write_changes_entry(&entry, &block->sum))
         scrub_table_put(&helper->table, block->at.block, &block->sum);
     return PPN_OK;
 }

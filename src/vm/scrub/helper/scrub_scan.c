@@ -10,7 +10,8 @@
 
 struct scan {
     struct scrub_helper *helper;
-    uint32_t listed; /* the first entry of the replica's list that has not been passed */
+    uint32_t listed;  /* the first entry of the replica's list that has not been passed */
+    uint64_t in_base; /* the next block that the base image has data for */
     struct vm_chain *newer;
     struct scrub_table newer_table;
 };
@@ -51,8 +52,31 @@ static bool verify(struct scrub_helper *helper, uint32_t block, struct scrub_sum
            SCRUB_MISMATCH;
 }
 
-/* Visits the blocks that have data in disk.qcow2 or an entry in the table. Base images have their
- * own scrub. Each of the two is searched again only after its last result has been passed. */
+/* Returns the first block from `block` on that the replica lists and the base image has no data for,
+ * or else `end`. If disk.qcow2 has lost such a block, the list may be its only trace. */
+static uint32_t next_listed(struct scan *scan, uint32_t block, uint32_t end)
+{
+    const struct scrub_helper *helper = scan->helper;
+
+    for (uint32_t i = scan->listed; i < helper->order.listed_count; i++) {
+        uint32_t listed = ppn_read_u32(helper->shared->listed[i].block);
+        if (listed < block || listed >= end)
+            continue;
+        if (helper->order.layer_count == 1)
+            return listed;
+
+        if (scan->in_base <= listed)
+            scan->in_base =
+                vm_chain_next(helper->chain, 1, scrub_sector_offset(listed, 0), false) >>
+                SCRUB_BLOCK_BITS;
+        if (scan->in_base != listed)
+            return listed;
+    }
+    return end;
+}
+
+/* Visits the blocks that are in disk.qcow2, the table or the replica's list. Base images have their
+ * own scrub. Each of the three is searched again only after its last result has been passed. */
 static void walk(struct scan *scan, void (*visit)(struct scan *scan, uint32_t block))
 {
     struct scrub_helper *helper = scan->helper;
@@ -60,7 +84,7 @@ static void walk(struct scan *scan, void (*visit)(struct scan *scan, uint32_t bl
     uint32_t blocks = scrub_blocks(vm_chain_disk_bytes(helper->chain));
     uint32_t block = helper->order.first_block;
     uint32_t end = (uint32_t)ppn_min(helper->order.end_block, blocks);
-    uint64_t in_disk = 0, in_table = 0;
+    uint64_t in_disk = 0, in_table = 0, in_list = 0;
 
     while (block < end) {
         if (in_disk <= block)
@@ -68,7 +92,9 @@ static void walk(struct scan *scan, void (*visit)(struct scan *scan, uint32_t bl
                       SCRUB_BLOCK_BITS;
         if (in_table <= block)
             in_table = scrub_table_next(&helper->table, block, end);
-        block = (uint32_t)ppn_min(in_disk, in_table);
+        if (in_list <= block)
+            in_list = next_listed(scan, block, end);
+        block = (uint32_t)ppn_min(in_disk, ppn_min(in_table, in_list));
 
         if (block < end)
             visit(scan, block++);
