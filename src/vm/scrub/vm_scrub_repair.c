@@ -250,7 +250,7 @@ void vm_scrub_resume_guest(struct vm_instance *instance)
         return;
 
     /* A move that has locked the VM decides by itself when the guest continues. */
-    if (connected && !vm_is_moving(&instance->vm.record))
+    if (connected && !instance->vm.record.transit.sealed)
         vm_qmp_continue(instance->qmp);
     damage->pausing = false;
     vm_damage_changed(instance);
