@@ -33,6 +33,9 @@ enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t
 
 /* Makes these descriptors read the medium instead of the page cache, if their file system can. */
 void vm_chain_bypass_cache(int first_fd, uint32_t count);
+/* A pass that bypasses the cache calls this before each block of 64 KiB. It also reads the next
+ * blocks if they follow in the file, or each would cost a seek on a hard disk that others use. */
+void vm_chain_read_ahead(struct vm_chain *chain, uint64_t offset);
 
 /* Makes the top layer, a qcow2, show its internal snapshot of this name, with the size that the disk
  * had then. False: there is none, or its entry is damaged. */

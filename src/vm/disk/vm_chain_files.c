@@ -11,6 +11,17 @@
 #include "os/os_sparse.h"
 #include "vm/disk/vm_chain.h"
 
+enum { ALIGNMENT = 4096, AHEAD_BLOCK = 64 * 1024, AHEAD_MAX = 1024 * 1024 };
+
+static int fds[VM_CHAIN_LAYERS_MAX];
+
+/* What vm_chain_read_ahead has read from the top layer. */
+static struct {
+    _Alignas(ALIGNMENT) uint8_t bytes[AHEAD_MAX];
+    uint64_t offset, place, size; /* `offset` is in the disk, and `place` in the file */
+    bool readable;
+} ahead;
+
 static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
     return pread(*(const int *)context, bytes, size, (off_t)offset) == (ssize_t)size;
@@ -19,8 +30,13 @@ static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t si
 /* O_DIRECT needs an aligned buffer, offset and size. */
 static bool read_direct(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
-    enum { ALIGNMENT = 4096 };
     static _Alignas(ALIGNMENT) uint8_t buffer[32 * ALIGNMENT];
+
+    if (context == fds && ahead.readable && size == AHEAD_BLOCK && offset >= ahead.place &&
+        offset - ahead.place + size <= ahead.size) {
+        memcpy(bytes, ahead.bytes + (offset - ahead.place), size);
+        return true;
+    }
 
     for (size_t done = 0; done < size;) {
         size_t skip = (offset + done) % ALIGNMENT;
@@ -42,6 +58,30 @@ void vm_chain_bypass_cache(int first_fd, uint32_t count)
         (void)fcntl(first_fd + (int)i, F_SETFL, O_DIRECT);
 }
 
+static uint64_t place_of(struct vm_chain *chain, uint64_t offset)
+{
+    bool whole = offset + AHEAD_BLOCK <= vm_chain_disk_bytes(chain);
+    return whole ? vm_chain_locate(chain, offset, AHEAD_BLOCK) : 0;
+}
+
+/* It stops at a multiple of AHEAD_MAX, so that one cached page of an L2 table maps all the blocks.
+ * After a failure they are read one by one, which finds the bad one. */
+void vm_chain_read_ahead(struct vm_chain *chain, uint64_t offset)
+{
+    if (offset >= ahead.offset && offset < ahead.offset + ahead.size)
+        return;
+
+    uint64_t place = place_of(chain, offset), size = AHEAD_BLOCK;
+    while (place != 0 && (offset + size) % AHEAD_MAX != 0 && size < AHEAD_MAX &&
+           place_of(chain, offset + size) == place + size)
+        size += AHEAD_BLOCK;
+
+    ahead.offset = offset;
+    ahead.place = place;
+    ahead.size = size;
+    ahead.readable = size > AHEAD_BLOCK && read_layer(fds, place, ahead.bytes, size);
+}
+
 static uint64_t next_data(void *context, uint64_t offset)
 {
     return os_sparse_next_data(*(const int *)context, offset);
@@ -50,7 +90,6 @@ static uint64_t next_data(void *context, uint64_t offset)
 enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t count,
                                  struct vm_chain **chain, struct ppn_failure *failure)
 {
-    static int fds[VM_CHAIN_LAYERS_MAX];
     struct vm_chain_file files[VM_CHAIN_LAYERS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         struct stat about;

@@ -218,6 +218,8 @@ static void compare_all(void)
         block = next_block(block, blocks);
         if (block >= blocks)
             return;
+        if (request.direct && request.block_bits == SCRUB_BLOCK_BITS)
+            vm_chain_read_ahead(chain, block << SCRUB_BLOCK_BITS);
         compare(block);
         bool full = request.increment_bytes > 0 && increment_bytes >= request.increment_bytes;
         if (block + 1 < blocks &&

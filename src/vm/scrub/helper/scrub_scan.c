@@ -122,6 +122,7 @@ static void visit_current(struct scan *scan, uint32_t block)
 {
     struct scrub_sum sum, theirs = replica_sum(scan, block);
 
+    vm_chain_read_ahead(scan->helper->chain, scrub_sector_offset(block, 0));
     if (!verify(scan->helper, block, &sum))
         report(scan->helper, block, SCRUB_FLAG_DAMAGED);
     else if (scan->helper->order.has_replica && !scrub_sum_equal(&sum, &theirs))
