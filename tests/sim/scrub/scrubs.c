@@ -76,7 +76,7 @@ static void keep_found(struct world *world, struct session *scrub)
 
     for (uint32_t b = 0; b < BLOCKS; b++) {
         job->found[b] &= !scrub_is_explained(job->damaged[b], job->dirty[b], job->unreplicated[b]);
-        check(world, !job->found[b] || world->oracle.any_decay || job->fetch.lied,
+        check(world, !job->found[b] || world->oracle.decays > 0 || job->fetch.lied,
               "a scrub suspects a disk that has never decayed");
     }
 

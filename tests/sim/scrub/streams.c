@@ -170,6 +170,7 @@ static void send_block(struct world *world, struct session *stream)
 
     check(world,
           !has_sum(&stream->sent.at[b], sum_of(&stream->truth.at[b])) ||
+              world->oracle.consented[b] > stream->opened ||
               scrub_ranges_state(&stream->source.table.damage, b) != SCRUB_HEALTHY,
           "a stream refuses a healthy block");
     if (world->record.at[b] == SCRUB_HEALTHY)

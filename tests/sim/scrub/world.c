@@ -122,9 +122,10 @@ static void decay(struct world *world, struct disk *disk, bool unreadable)
     if (block->unmapped >> s & 1)
         return;
 
-    world->oracle.any_decay = true;
+    world->oracle.decays++;
     if (!unreadable) {
-        block->data[s] += disk == &world->disk ? 1 : 1 << (ROT_BITS / 2);
+        /* The value is unique, so that one fault never undoes another. */
+        block->data[s] = (block->data[s] >> ROT_BITS << ROT_BITS) | world->oracle.decays;
         return;
     }
 
@@ -147,12 +148,14 @@ static void lose_sector(struct world *world)
 static void lose_block(struct world *world)
 {
     uint32_t b = pick(world, BLOCKS);
-    if (has_sum(&world->oracle.truth.at[b], (struct scrub_sum){0}))
-        return; /* that would be no damage */
+
+    for (uint32_t s = 0; s < SECTORS; s++)
+        if (world->oracle.truth.at[b].data[s] == 0 && !is_intact(world, b))
+            return; /* the zeros might undo an earlier fault */
 
     world->disk.at[b] = (struct block){.unmapped = pick(world, 2) ? ALL_SECTORS : 0};
     world->oracle.zeroed[b] = ALL_SECTORS;
-    world->oracle.any_decay = true;
+    world->oracle.decays++;
 }
 
 /* The owner's way out of corrupt metadata. */
@@ -195,7 +198,7 @@ static void decay_table(struct world *world)
 
 static void decay_replica(struct world *world)
 {
-    world->oracle.any_decay = true;
+    world->oracle.decays++;
     if (pick(world, 4) == 0)
         world->holder.sums[pick(world, BLOCKS)].bytes[SCRUB_SUM_BYTES - 1]++;
     else

@@ -104,7 +104,7 @@ struct oracle {
     bool proven[BLOCKS];        /* its damage was recorded, and its entry is unharmed since */
     bool was_intact[BLOCKS];    /* when a repair read it */
     struct disk examined;       /* the truth at that time */
-    bool any_decay;
+    uint32_t decays;
 
     int64_t promised_until_ms; /* `promised` is the state before the first of several resyncs */
     struct disk promised;
