@@ -40,6 +40,18 @@ static void write_disk(void *context, uint64_t offset, uint64_t value)
         disk->bytes[offset + i] = (uint8_t)(value >> (56 - 8 * i));
 }
 
+static void keep(void *context, uint64_t offset, uint64_t size)
+{
+    PPN_ASSERT(offset < size_of(context) && offset % size == 0);
+}
+
+static bool has_space(void *context, uint64_t bytes)
+{
+    (void)context;
+    (void)bytes;
+    return true;
+}
+
 static void *get_memory(void *context, size_t size)
 {
     struct disk *disk = context;
@@ -51,7 +63,8 @@ static void *get_memory(void *context, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct disk disk = {.bytes = malloc(size + 1), .size = size};
-    struct qcow2_file file = {&disk, size_of, size_of, read_disk, get_memory, NULL};
+    struct qcow2_file file = {&disk,      size_of, size_of, read_disk,
+                              get_memory, NULL,    keep,    has_space};
     uint64_t lost_bytes = 0;
     PPN_ASSERT(disk.bytes);
     memcpy(disk.bytes, data, size);

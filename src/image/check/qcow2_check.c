@@ -53,6 +53,7 @@ const char *qcow2_verdict_text(enum qcow2_verdict verdict)
         [QCOW2_BAD_REFCOUNTS] = "the tables disagree with the reference counts",
         [QCOW2_BAD_SNAPSHOT_LIST] = "the list of snapshots is invalid",
         [QCOW2_BAD_BITMAPS] = "a dirty bitmap is invalid",
+        [QCOW2_NO_SPACE] = "there is not enough disk space to keep what the repair would remove",
         [QCOW2_LOST_TABLE] = "a part of the L1 table was wiped"};
 
     PPN_ASSERT(verdict < QCOW2_VERDICTS);

@@ -31,6 +31,7 @@ enum qcow2_verdict {
     QCOW2_BAD_SNAPSHOT_LIST,
     QCOW2_BAD_BITMAPS,
     QCOW2_LOST_TABLE, /* a sector of the L1 table is blank, and an L2 table has no reference */
+    QCOW2_NO_SPACE,   /* a salvage cannot keep what it would remove */
     QCOW2_VERDICTS
 };
 
@@ -54,8 +55,13 @@ struct qcow2_file {
     /* Returns zeroed memory that is valid until the next call, or NULL. A check needs two bytes per
      * cluster, and two clusters. */
     void *(*memory)(void *context, size_t size);
-    /* Stores a big-endian number. Only a salvage calls it. */
+
+    /* Only a salvage calls the rest. `write` stores a big-endian number. */
     void (*write)(void *context, uint64_t offset, uint64_t value);
+    /* Saves a part of the file elsewhere. The copy must be durable before the next write. */
+    void (*keep)(void *context, uint64_t offset, uint64_t size);
+    /* Whether this many more bytes can be kept. */
+    bool (*has_space)(void *context, uint64_t bytes);
 };
 
 /* Another process may be writing the file, so a fault counts only if several passes find it. */
@@ -64,6 +70,9 @@ struct qcow2_finding qcow2_check(const struct qcow2_file *file);
 /* Corrects each invalid entry of the current state if one flipped bit explains it, and otherwise
  * clears it. Also drops the bitmaps and the corrupt flag. `qemu-img check -r all` must follow, to
  * rebuild the reference counts. An interrupted salvage can be repeated.
+ *
+ * It keeps all metadata before its first write, and at the end the clusters that qemu-img will free.
+ * Writing these back restores the file as it was, until a guest changes it.
  *
  * *lost_bytes is the size of the guest ranges that were cleared. Any result but QCOW2_SOUND says
  * why the file cannot be salvaged. */

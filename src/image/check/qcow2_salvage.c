@@ -132,6 +132,53 @@ static struct qcow2_finding obstacle(const struct qcow2_pass *pass)
     return pass->fatal;
 }
 
+static bool is_metadata(struct qcow2_cluster cluster)
+{
+    return cluster.use == USE_METADATA || cluster.use == USE_REFCOUNTS || cluster.use == USE_L2;
+}
+
+static bool is_leaked(struct qcow2_cluster cluster)
+{
+    return cluster.use == USE_LEAKED;
+}
+
+static uint64_t bytes_of(const struct qcow2_pass *pass, bool (*matches)(struct qcow2_cluster))
+{
+    uint64_t count = 0;
+
+    for (uint64_t number = 0; number < pass->cluster_count; number++)
+        count += matches(pass->clusters[number]);
+    return count << pass->cluster_bits;
+}
+
+/* `later_bytes` must fit too, so that a lack of space is normally found before the first write. */
+static bool keep(const struct qcow2_pass *pass, bool (*matches)(struct qcow2_cluster),
+                 uint64_t later_bytes)
+{
+    const struct qcow2_file *file = pass->file;
+    if (!file->has_space(file->context, bytes_of(pass, matches) + later_bytes))
+        return false;
+
+    for (uint64_t number = 0; number < pass->cluster_count; number++)
+        if (matches(pass->clusters[number]))
+            file->keep(file->context, number << pass->cluster_bits, pass->cluster_bytes);
+    return true;
+}
+
+static struct qcow2_finding keep_leaks(const struct qcow2_file *file, uint64_t *lost_bytes)
+{
+    struct qcow2_pass pass = {.file = file};
+    if (!qcow2_pass_run(&pass))
+        return pass.fatal;
+
+    /* A blank L1 table has no entry to clear, so only the leaks show how much is lost. */
+    for (uint32_t i = 0; i < pass.found.count; i++)
+        if (pass.found.all[i].verdict == QCOW2_LOST_TABLE && *lost_bytes == 0)
+            *lost_bytes = bytes_of(&pass, is_leaked);
+
+    return (struct qcow2_finding){keep(&pass, is_leaked, 0) ? QCOW2_SOUND : QCOW2_NO_SPACE, 0};
+}
+
 struct qcow2_finding qcow2_salvage(const struct qcow2_file *file, uint64_t *lost_bytes)
 {
     enum { L1, REFCOUNTS, L2, STAGES };
@@ -142,6 +189,8 @@ struct qcow2_finding qcow2_salvage(const struct qcow2_file *file, uint64_t *lost
         struct qcow2_pass pass = {.file = file};
         if (!qcow2_pass_run(&pass) || obstacle(&pass).verdict != QCOW2_SOUND)
             return obstacle(&pass);
+        if (stage == L1 && !keep(&pass, is_metadata, bytes_of(&pass, is_leaked)))
+            return (struct qcow2_finding){QCOW2_NO_SPACE, 0};
 
         salvage_header(&pass);
         if (stage == REFCOUNTS)
@@ -150,5 +199,5 @@ struct qcow2_finding qcow2_salvage(const struct qcow2_file *file, uint64_t *lost
             qcow2_walk(&pass, pass.l1, stage == L1 ? salvage_l1_entry : salvage_l2);
         *lost_bytes += pass.lost_bytes;
     }
-    return (struct qcow2_finding){QCOW2_SOUND, 0};
+    return keep_leaks(file, lost_bytes);
 }

@@ -20,6 +20,8 @@
 enum { BLOCK = 4096, QUIET_S = 2 };
 
 static _Alignas(BLOCK) uint8_t buffer[QCOW2_READ_MAX + BLOCK];
+static uint64_t spare_bytes;
+static bool kept_unsynced;
 
 static _Noreturn void fail(void)
 {
@@ -67,11 +69,50 @@ static bool read_file(void *context, uint64_t offset, uint8_t *bytes, size_t siz
     return true;
 }
 
+static bool has_space(void *context, uint64_t bytes)
+{
+    (void)context;
+    return bytes <= spare_bytes;
+}
+
+static bool copy_to_kept(uint64_t offset, size_t size)
+{
+    static uint8_t bytes[QCOW2_READ_MAX];
+    if (!read_file(NULL, offset, bytes, size))
+        return false;
+
+    if (pwrite(VM_CHECK_FD_KEPT, bytes, size, (off_t)offset) != (ssize_t)size)
+        fail();
+    kept_unsynced = true;
+    return true;
+}
+
+/* The copy is a sparse file with the same offsets as the disk. Unreadable sectors remain holes. */
+static void keep(void *context, uint64_t offset, uint64_t size)
+{
+    (void)context;
+    spare_bytes -= size;
+    if (size <= QCOW2_READ_MAX && copy_to_kept(offset, size))
+        return;
+
+    for (uint64_t done = 0; done + BLOCK <= size; done += BLOCK)
+        (void)copy_to_kept(offset + done, BLOCK);
+}
+
+/* On ext4, XFS and btrfs, fsync also makes a new file's name durable. */
+static void sync_kept(void)
+{
+    if (kept_unsynced && fsync(VM_CHECK_FD_KEPT) != 0)
+        fail();
+    kept_unsynced = false;
+}
+
 static void write_file(void *context, uint64_t offset, uint64_t value)
 {
     uint64_t stored = htobe64(value);
     (void)context;
 
+    sync_kept();
     (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, 0);
     if (pwrite(VM_CHECK_FD_DISK, &stored, sizeof(stored), (off_t)offset) != sizeof(stored))
         fail();
@@ -94,7 +135,9 @@ int main(int argc, char **argv)
                                            .version = file_version,
                                            .read = read_file,
                                            .memory = get_memory,
-                                           .write = write_file};
+                                           .write = write_file,
+                                           .keep = keep,
+                                           .has_space = has_space};
     struct vm_check_request request;
     struct vm_check_answer answer = {0};
     (void)argv;
@@ -103,8 +146,10 @@ int main(int argc, char **argv)
     unpack_confine();
     (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, O_DIRECT); /* not every file system has it */
 
+    spare_bytes = request.spare_bytes;
     struct qcow2_finding finding =
         request.salvage ? qcow2_salvage(&file, &answer.lost_bytes) : qcow2_check(&file);
+    sync_kept();
     if (request.salvage && fdatasync(VM_CHECK_FD_DISK) != 0)
         fail();
 

@@ -5,11 +5,12 @@
 
 #include <stdint.h>
 
-enum { VM_CHECK_PROTOCOL = 1, VM_CHECK_FD_DISK = 3 };
+enum { VM_CHECK_PROTOCOL = 1, VM_CHECK_FD_DISK = 3, VM_CHECK_FD_KEPT = 4 };
 
 struct vm_check_request {
     uint32_t protocol;
-    uint32_t salvage; /* 1 or 0. A salvage needs a descriptor that is open for writing. */
+    uint32_t salvage;     /* 1 or 0. A salvage needs a writable disk, and an empty file as KEPT. */
+    uint64_t spare_bytes; /* the most that it may write to KEPT */
 };
 
 struct vm_check_answer {

@@ -12,6 +12,8 @@
 #include "base/log.h"
 #include "base/step.h"
 #include "image/check/qcow2_check.h"
+#include "os/os_clock.h"
+#include "vm/core/vm_start.h"
 #include "vm/disk/vm_check_protocol.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_snapshots.h"
@@ -19,6 +21,7 @@
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_scope.h"
 #include "vm/job/vm_helper.h"
+#include "vm/scrub/table/scrub_table.h"
 
 enum { IMG_CANNOT_CHECK = 1, IMG_CORRUPT = 2, IMG_LEAKS = 3 }; /* exit codes of qemu-img check */
 
@@ -113,13 +116,32 @@ static void stop_helper(struct vm_script *script)
     script->helper = NULL;
 }
 
+/* The file expires with the blocks that repairs replace (vm/scrub/vm_scrub_replaced.h). It must not
+ * take the space that running guests need. */
+static enum ppn_error create_kept(const char *directory, int *fd, uint64_t *spare_bytes,
+                                  struct ppn_failure *failure)
+{
+    char name[64];
+    struct os_space space;
+    enum ppn_error error = os_file_space(directory, &space, failure);
+    if (error)
+        return error;
+
+    uint64_t reserve = vm_room_bytes(space.total_bytes);
+    *spare_bytes = space.free_bytes > reserve ? space.free_bytes - reserve : 0;
+
+    (void)snprintf(name, sizeof(name), SCRUB_FILE_PREFIX "replaced-metadata-%" PRId64,
+                   os_clock_wall().unix_ms);
+    return os_file_open_beneath(directory, name, O_WRONLY | O_CREAT | O_EXCL, 0600, fd, failure);
+}
+
 static void run_helper(struct vm_script *script, bool salvage)
 {
     struct vm_check_run *run = script->data;
-    struct vm_check_request request = {VM_CHECK_PROTOCOL, salvage};
+    struct vm_check_request request = {VM_CHECK_PROTOCOL, salvage, 0};
     struct os_child_config child = {.input = ppn_slice(&request, sizeof(request)),
-                                    .fds = {{-1, VM_CHECK_FD_DISK}},
-                                    .fd_count = 1};
+                                    .fds = {{-1, VM_CHECK_FD_DISK}, {-1, VM_CHECK_FD_KEPT}},
+                                    .fd_count = salvage ? 2 : 1};
     struct vm_helper_config config = {.loop = script->loop,
                                       .name = "ppn-check",
                                       .answer_size = sizeof(struct vm_check_answer),
@@ -130,11 +152,14 @@ static void run_helper(struct vm_script *script, bool salvage)
     run->inode = disk_inode(script);
     if (os_file_open_beneath(script->directory, vm_layer(0).file, salvage ? O_RDWR : O_RDONLY, 0,
                              &child.fds[0].fd, &failure) ||
+        (salvage &&
+         create_kept(script->directory, &child.fds[1].fd, &request.spare_bytes, &failure)) ||
         vm_helper_run(&config, &child, &script->helper, &failure))
         vm_script_fail_with(script, &failure);
     else
         vm_script_suspend(script, stop_helper);
     os_close(&child.fds[0].fd);
+    os_close(&child.fds[1].fd);
 }
 
 static void begin_run(struct vm_script *script)

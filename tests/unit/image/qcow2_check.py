@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 
-VERDICTS = "sound undecided header marked unreadable l1 l2 refcounts snapshots bitmaps lost".split()
+VERDICTS = "sound undecided header marked unreadable l1 l2 refcounts snapshots bitmaps lost space".split()
 OFFSET = 0x00FFFFFFFFFFFE00
 USUAL = "extended_l2=on,cluster_size=128k"
 PROGRAM = os.path.abspath(sys.argv[1])
@@ -27,9 +27,9 @@ def status(*words):
     return subprocess.run(words, capture_output=True).returncode
 
 
-def ask(disk, salvage=0):
-    command = ["sh", "-c", 'exec "$0" 3<>"$1"', PROGRAM, disk]
-    answer = subprocess.check_output(command, input=struct.pack("II", 1, salvage))
+def ask(disk, salvage=0, spare=1 << 30):
+    command = ["sh", "-c", 'exec "$0" 3<>"$1" 4>kept', PROGRAM, disk]
+    answer = subprocess.check_output(command, input=struct.pack("IIQ", 1, salvage, spare))
     verdict, _, lost = struct.unpack("QQQ", answer)
     return VERDICTS[verdict], lost
 
@@ -117,6 +117,29 @@ def a_salvage_undoes_a_flip_and_keeps_snapshots():
     assert salvaged(damaged(l2, 0x5555 << 32)) == 128 << 10
 
 
+def write_back(saved, disk):
+    with open(saved, "rb") as source, open(disk, "r+b") as target:
+        end = 0
+        while end < os.path.getsize(saved):
+            start = os.lseek(source.fileno(), end, os.SEEK_DATA)
+            end = os.lseek(source.fileno(), start, os.SEEK_HOLE)
+            os.pwrite(target.fileno(), os.pread(source.fileno(), end - start, start), start)
+
+
+def a_salvage_keeps_what_it_removes():
+    l1, l2 = create()
+    for at, flip in (l1, number("good", l1)), (l1, 0x5555 << 32), (l2, 0x5555 << 32):
+        shutil.copy(damaged(at, flip), "before")
+        assert ask("bad", 1, spare=512 << 10)[0] == "space"
+        run("cmp", "before", "bad")
+
+        assert ask("bad", 1)[1] > 0
+        assert status("qemu-img", "check", "-rall", "bad") == 0
+        run("qemu-io", "-c", "write -P9 32M 2M", "bad")  # reuses the freed clusters
+        write_back("kept", "bad")
+        run("cmp", "-n", str(os.path.getsize("before")), "before", "bad")
+
+
 def busy_or_killed_writers_raise_no_alarm():
     create(snapshot=True)
     with open("commands", "w") as file:
@@ -145,4 +168,5 @@ with tempfile.TemporaryDirectory() as folder:
     every_flip_of_an_offset_is_found()
     other_faults_are_named()
     a_salvage_undoes_a_flip_and_keeps_snapshots()
+    a_salvage_keeps_what_it_removes()
     busy_or_killed_writers_raise_no_alarm()
