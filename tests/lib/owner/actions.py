@@ -7,11 +7,12 @@ the action that makes such a thing. That action is then played first.
 from dataclasses import dataclass, field
 from typing import Callable
 
+from decay import damage, disk_file, stored_byte
 from lab import need, until
 from model import MIB, NODES, PLACES, Vm, after, nothing, power_cut, taken_over
 
 ACTIONS = {}
-# These switch machines off or empty them, so no second command is typed meanwhile.
+# These switch machines off, empty them or damage their disks, so no second command is typed meanwhile.
 ALONE = set()
 # These take long, and are left out of the default run.
 SLOW = set()
@@ -44,6 +45,8 @@ class Command:
     afterwards: Callable = nothing
     dead: str = ""  # a node that it switches off
     perform: Callable = None  # in the place of ppn: gets the Lab and a node, and raises NotYet if it got no answer
+    says: str = ""  # text that it must print if it succeeds
+    undisturbed: bool = False  # no accident may happen meanwhile
 
 
 class Draw:
@@ -283,6 +286,57 @@ def restore(draw):
             vm.ports = stored.ports.difference(*(other.ports for other in world.vms.values()))
         return vm
     return Command(draw.lab.restore_line(index, new), adds(new, make), [new])
+
+
+# ---- decay ----
+
+@action(slow=True)
+def scrub(draw):
+    name, _ = draw.vm()
+    return Command(f"scrub {name}", nothing, [name])
+
+
+def repairs(draw, function, replica=False):
+    """Data decays, and a scrub must restore it. No accident happens, because a crash makes decay look like a write."""
+    name, _ = draw.vm(lambda vm: vm.protected, "protect")
+
+    def decays(game):
+        game.lab.must("n1", f"protect {name}")
+        game.scrubs_clean(name)
+        game.decayed.add(game.view.vms[name]["id"])
+        disk = disk_file(game.lab, name, replica)
+        damage(game.lab, function, disk, f"guest:{stored_byte(disk, draw.random)}")
+    return Command(f"scrub {name}", nothing, [name], before=decays, afterwards=lambda game: game.scrubs_clean(name),
+                   says="Repaired the replica" if replica else "from the replica", undisturbed=True)
+
+
+@action(alone=True, slow=True)
+def flipped_bit(draw):
+    return repairs(draw, "flip_bit")
+
+
+@action(alone=True, slow=True)
+def bad_sector(draw):
+    return repairs(draw, "bad_sector")
+
+
+@action(alone=True, slow=True)
+def decayed_replica(draw):
+    return repairs(draw, draw.random.choice(["flip_bit", "bad_sector"]), replica=True)
+
+
+@action(alone=True, slow=True)
+def corrupt_table(draw):
+    """A bit flips in the L1 table, and the VM crashes. Starting it anyway must lose nothing."""
+    name, _ = draw.running_vm()
+
+    def decays(game):
+        game.decayed.add(game.view.vms[name]["id"])
+        damage(game.lab, "flip_bit", disk_file(game.lab, name), "l1:0+3")
+        game.lab.must("n1", f"kill {name}")
+        until(lambda: need(game.lab.vm("n1", name).get("disk_corrupt"), f"the damage to {name} is not found"))
+    return Command(f"start {name} --accept-damage --yes", sets(name, running={True}), [name], before=decays,
+                   undisturbed=True)
 
 
 # ---- the trash ----

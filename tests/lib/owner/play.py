@@ -16,7 +16,7 @@ from accidents import ACCIDENTS
 from actions import ACTIONS, ALONE, SLOW, Draw, Lacks
 from lab import Failure, Lab, NotYet, need, until
 from model import NODES, PLACES, World, nothing, outcomes
-from problems import agreed_problems
+from problems import DAMAGE_CODES, agreed_problems
 
 VMS_MAX = 4
 PAIR_SHARE = 0.3
@@ -41,6 +41,7 @@ class Game:
         self.markers = 0
         self.last_handled = []  # names of VMs
         self.unconfirmed = set()  # the ids of VMs with a change that their copy may lack
+        self.decayed = set()  # the ids of VMs whose disk or replica the test has damaged
 
     @property
     def step(self):
@@ -76,7 +77,23 @@ class Game:
             silent = {one["subject"]["name"] for one in found if one["code"] == "node-not-alive"}
             counted = sum(one["values"]["count"] for one in found if one["code"] == "no-copy")
             need(silent == {dead} - {None} and counted == bare, f"{node} finds {found}")
+            self.check_no_damage(found)
         until(fits)
+
+    def check_no_damage(self, problems):
+        """Real damage must be gone after its step. A report or repair of any other damage is a false alarm."""
+        healthy = {name: vm for name, vm in self.view.vms.items() if vm["id"] not in self.decayed}
+        alarms = [one for one in problems if one["code"] in DAMAGE_CODES]
+        false = [one for one in alarms if one["subject"]["name"] not in self.view.vms.keys() - healthy.keys()]
+        false += [f"{name} was repaired" for name, vm in healthy.items() if vm.get("repairs")]
+        if false:
+            raise Failure(f"a false alarm: {false}")
+        need(not alarms, f"damage remains: {alarms}")
+
+    def scrubs_clean(self, name):
+        code, said = self.lab.type("n1", f"scrub {name}")
+        if code != 0 or "No damage was found" not in said:
+            raise Failure(f"{name} is intact, but its scrub ends with {code}: {said}")
 
     def expect(self, what, disk, expected):
         """Keeps the worlds for which `expected` gives this disk."""
@@ -181,6 +198,8 @@ class Game:
         events = []
         for command, (code, said) in zip(commands, results):
             if code == 0:
+                if command.says not in said:
+                    raise Failure(f'ppn {command.line} does not say "{command.says}":\n{said}')
                 events.append([command.effect])
                 continue
             if not excused and not command.perform:
@@ -275,7 +294,8 @@ class Game:
             if action not in ALONE and random.random() < PAIR_SHARE:
                 commands.update(self.partner(commands[action], waiting))
             # The chance grows as the round runs out, so that its accidents do happen.
-            strikes = not commands[action].dead and random.random() * len(waiting) * 0.6 < len(accidents)
+            spared = commands[action].dead or commands[action].undisturbed
+            strikes = not spared and random.random() * len(waiting) * 0.6 < len(accidents)
             succeeded = self.play(list(commands.values()), accidents.pop() if strikes and accidents else None)
             failed += [action for action, done in zip(commands, succeeded) if not done]
         while failed:  # So each action succeeds in each round.
@@ -287,9 +307,10 @@ def main():
     parser.add_argument("seed")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--quick", action="store_true", help="without the slow actions, and with three accidents")
+    parser.add_argument("--only", nargs="+", choices=sorted(ACTIONS), help="these actions, and those that they need")
     options = parser.parse_args()
     game = Game(options.seed)
-    actions = sorted(ACTIONS.keys() - (SLOW if options.quick else set()))
+    actions = sorted(options.only or ACTIONS.keys() - (SLOW if options.quick else set()))
     try:
         game.settle()
         for _ in range(2):
@@ -298,6 +319,8 @@ def main():
             game.round(actions, ACCIDENTS[:3] if options.quick else ACCIDENTS * 2)
         game.inspect_all()
         if not options.quick:
+            for name in sorted(game.view.vms):
+                game.scrubs_clean(name)
             game.play([game.prepare("backup", [])])
             game.thin_backups()
     except Failure as failure:

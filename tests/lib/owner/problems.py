@@ -7,13 +7,15 @@ from lab import Lab, need
 
 PROBLEMS_FOUND = 8  # the exit code of ppn doctor
 ONLY_IN_DOCTOR = {"names", "range-taken", "domain-address", "domain-caa", "clock-unsynced"}
+DAMAGE_CODES = {"disk-corrupt", "disk-damaged", "snapshot-damaged", "image-damaged", "backup-damaged", "read-error",
+                "vm-diverged"}
 ALERT_KINDS = {"node-not-alive": "silent", "disk-failing": "disk-failing", "disk-failed": "disk-failing",
                "disk-full": "disk-full", "vm-restarted": "restarted", "copy-old": "copy", "copy-missing": "copy",
                "copy-damaged": "copy", "backup-failed": "backup", "proof-failed": "proof", "vm-locked": "locked",
                "away": "away", "disk-locked": "disk-locked", "upgrade-failed": "upgrade", "unsealed": "unsealed",
                "heat": "heat", "battery-worn": "battery-worn", "disk-worn": "disk-worn",
-               "image-damaged": "image-damaged",
-               "vm-diverged": "diverged",
+               "image-damaged": "image-damaged", "disk-corrupt": "disk-damaged", "disk-damaged": "disk-damaged",
+               "snapshot-damaged": "disk-damaged", "vm-diverged": "diverged",
                "guest-disk-full": "guest-disk-full", "app-problem": "app-problem", "lan-unreachable": "lan-unreachable",
                "usb-missing": "usb", "app-down": "app", "update-failed": "update"}
 
