@@ -63,8 +63,8 @@ static void *get_memory(void *context, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct disk disk = {.bytes = malloc(size + 1), .size = size};
-    struct qcow2_file file = {&disk,      size_of, size_of, read_disk,
-                              get_memory, NULL,    keep,    has_space};
+    struct qcow2_file file = {&disk, size_of, size_of,   read_disk, get_memory,
+                              NULL,  keep,    has_space, NULL};
     uint64_t lost_bytes = 0;
     PPN_ASSERT(disk.bytes);
     memcpy(disk.bytes, data, size);

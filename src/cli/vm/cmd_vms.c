@@ -64,11 +64,23 @@ static const char *health_text(const json_t *vm, enum cli_colour *colour)
     return strcmp(health, "starting") == 0 ? "the app is starting" : "";
 }
 
+static bool is_damaged(const json_t *vm)
+{
+    return cli_flag(vm, "disk_corrupt") || cli_number(vm, "damage_pending_bytes", 0) > 0 ||
+           cli_number(vm, "damage_lost_bytes", 0) > 0 ||
+           cli_number(vm, "damage_undecided_bytes", 0) > 0;
+}
+
 static void note_cell(struct cli_table *table, const json_t *vm)
 {
     const char *task = cli_text(vm, "task"), *reason = cli_text(vm, "reason");
     enum cli_colour colour;
     const char *health = health_text(vm, &colour);
+    if (is_damaged(vm) && strcmp(cli_text(vm, "state"), "waiting") != 0) {
+        colour = CLI_RED;
+        health = cli_flag(vm, "disk_corrupt") ? "its disk is corrupt" : "its disk is damaged";
+    }
+
     if (task[0] == '\0' && health[0] != '\0')
         cli_cell(table, colour, "%s%s%s", health, reason[0] != '\0' ? "; " : "", reason);
     else if (task[0] == '\0')

@@ -41,6 +41,7 @@ struct qcow2_finding {
 };
 
 enum {
+    QCOW2_SECTOR_BYTES = 4096,
     QCOW2_READ_MAX = 128 * 1024,
     QCOW2_CLUSTERS_MAX = 1 << 28 /* 16 TiB in clusters of 64 KiB */
 };
@@ -62,6 +63,8 @@ struct qcow2_file {
     void (*keep)(void *context, uint64_t offset, uint64_t size);
     /* Whether this many more bytes can be kept. */
     bool (*has_space)(void *context, uint64_t bytes);
+    /* Replaces an unreadable sector with zeros, if it can. */
+    bool (*erase)(void *context, uint64_t offset);
 };
 
 /* Another process may be writing the file, so a fault counts only if several passes find it. */

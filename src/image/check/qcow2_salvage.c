@@ -5,7 +5,7 @@
 
 /* One damaged 4 KiB sector of an L2 table has this many entries. A cluster with more invalid ones,
  * or with several and no valid one, is probably something else, and must not be edited. */
-enum { SECTOR_ENTRIES = 4096 / QCOW2_ENTRY_BYTES };
+enum { SECTOR_ENTRIES = QCOW2_SECTOR_BYTES / QCOW2_ENTRY_BYTES };
 
 static void store(const struct qcow2_pass *pass, uint64_t offset, uint64_t value)
 {
@@ -59,8 +59,29 @@ static bool leads_to_table(struct qcow2_pass *pass, uint64_t value)
            census.invalid <= (census.valid > 0 ? SECTOR_ENTRIES : 1);
 }
 
+/* A bad sector costs only its own entries, rather than the whole L2 table. A table that a snapshot
+ * shares is left alone, because nothing would report the gap in that snapshot. */
+static void erase_bad_sectors(struct qcow2_pass *pass, struct qcow2_entry l1)
+{
+    const struct qcow2_file *file = pass->file;
+    uint64_t start = qcow2_target(l1.value), sectors = pass->cluster_bytes / QCOW2_SECTOR_BYTES;
+    const struct qcow2_cluster *table = qcow2_cluster_at(pass, start);
+    if (!table || table->use != USE_L2 || table->contested || table->references != 1 ||
+        qcow2_read(pass, start, pass->inner, pass->cluster_bytes))
+        return;
+
+    for (uint64_t i = 0; i < sectors; i++) {
+        uint64_t offset = start + i * QCOW2_SECTOR_BYTES;
+        if (!qcow2_read(pass, offset, pass->inner, QCOW2_SECTOR_BYTES) &&
+            file->erase(file->context, offset))
+            count_lost(pass, l1.index * sectors + i,
+                       qcow2_l2_entries(pass) / sectors * pass->cluster_bytes);
+    }
+}
+
 static void salvage_l1_entry(struct qcow2_pass *pass, struct qcow2_entry entry)
 {
+    erase_bad_sectors(pass, entry);
     if (entry.value == 0 || leads_to_table(pass, entry.value))
         return;
 

@@ -119,6 +119,15 @@ static void write_file(void *context, uint64_t offset, uint64_t value)
     (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, O_DIRECT);
 }
 
+/* A hole also works for a sector that stays unreadable after a write. */
+static bool erase(void *context, uint64_t offset)
+{
+    (void)context;
+    sync_kept();
+    return fallocate(VM_CHECK_FD_DISK, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset,
+                     QCOW2_SECTOR_BYTES) == 0;
+}
+
 static void *get_memory(void *context, size_t size)
 {
     static void *memory;
@@ -137,7 +146,8 @@ int main(int argc, char **argv)
                                            .memory = get_memory,
                                            .write = write_file,
                                            .keep = keep,
-                                           .has_space = has_space};
+                                           .has_space = has_space,
+                                           .erase = erase};
     struct vm_check_request request;
     struct vm_check_answer answer = {0};
     (void)argv;
