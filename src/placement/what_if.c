@@ -364,7 +364,10 @@ static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *
     bool wanted = vm->info->config.protection.copy != PPN_REPLICA_OFF;
     if (noted.next.action == PPN_ACTION_NONE)
         noted.next = PPN_STEP(SHOW_VM, name);
-    if (vm->node != c->lost) {
+    if (vm->node != c->lost && vm->info->status.damage.metadata) {
+        advise(e, PPN_NEXT(START_FROM_REPLICA, c->pool->nodes[vm->node].name, name),
+               "its own disk is corrupt; recover it now: {next}");
+    } else if (vm->node != c->lost) {
         advise(e, PPN_NEXT(TAKEOVER, c->pool->nodes[vm->node].name),
                "its machine is down; switch the machine on, or fail over: {next}");
     } else if (c->pool->node_count == 1) {
@@ -413,12 +416,13 @@ static void without_replica(struct loss *c, const struct what_if_vm *vm)
     }
 }
 
-/* Whether the VM's machine is down already, and the lost machine holds its replica. */
+/* Whether the lost machine holds the replica of a VM whose own disk is offline or corrupt. */
 static bool has_only_this_replica(const struct loss *c, const struct what_if_vm *vm)
 {
     const struct placement_node *nodes = c->pool->nodes;
     return vm->replica_node == c->lost && nodes[c->lost].state <= PLACEMENT_STATE_SUSPECT &&
-           vm->node != WHAT_IF_NOWHERE && nodes[vm->node].state > PLACEMENT_STATE_SUSPECT;
+           vm->node != WHAT_IF_NOWHERE &&
+           (nodes[vm->node].state > PLACEMENT_STATE_SUSPECT || vm->info->status.damage.metadata);
 }
 
 /* ---- the pool ---- */

@@ -63,6 +63,16 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
     expect(0, WHAT_IF_RESTARTS, true);
 }
 
+Test(what_if, the_replica_of_a_corrupt_disk_cannot_be_lost)
+{
+    (void)add_vm(GIB, 0);
+    vms[0].node = 1;
+    expect(0, WHAT_IF_REPLICAS, false);
+
+    infos[0].status.damage.metadata = true;
+    cr_assert_eq(expect(0, WHAT_IF_LOST, true)->advice.next.action, PPN_ACTION_START_FROM_REPLICA);
+}
+
 Test(what_if, a_copy_on_arm64_starts_on_an_own_pc_or_nowhere)
 {
     add_vm(GIB, 1)->automatic = true;

@@ -396,6 +396,7 @@ Test(judge, damage_is_reported_with_the_owners_options)
     cr_expect_eq(RAISED("disk-damaged")->advice.other.action, PPN_ACTION_NONE);
     WITH(damage->undecided_bytes = 65536);
     cr_expect(alert(ALERT_DAMAGE, true) == ALERT_BAD && strstr(condition.text, "cannot tell"));
+    cr_expect_eq(RAISED("disk-damaged")->advice.other.action, PPN_ACTION_START_FROM_REPLICA);
 
     WITH(damage->lost_bytes = 65536, protection->replica_state = PPN_REPLICA_CURRENT);
     cr_expect_eq(RAISED("disk-damaged")->advice.next.action, PPN_ACTION_START_FROM_REPLICA);
