@@ -11,6 +11,9 @@ await visit("n1", async (here) => {
   await here.step("the damage that could not be repaired is listed, and accepted", async () => {
     await page.getByText("has no verified copy").scrollIntoViewIfNeeded();
     await look(page, "disk-health");
+    await button(page, "Start from the replica").click();
+    await page.getByRole("dialog").getByText("n1 can stay on").waitFor();
+    await page.keyboard.press("Escape");
     await button(page, "Accept the damage").click();
     await confirm(page, "Accept the damage");
     await button(page, "Accept the damage").waitFor({ state: "detached" });

@@ -63,3 +63,9 @@ test("a fault shows its cause, and a VM that cannot save is not green", () => {
 test("an encrypted Windows VM is not promised every save", () => {
   assert.match(syncState({ ...books, windows: true, encrypted: true }).texts.join(), /^an encrypted Windows VM may still lose/);
 });
+
+test("a VM with a damaged disk does not look healthy", () => {
+  assert.deepEqual(vmState({ ...books, damage_lost_bytes: 65536 }), { tone: "bad", word: "Disk damaged" });
+  assert.deepEqual(vmState({ ...books, state: "stopped", disk_corrupt: true }), { tone: "bad", word: "Disk corrupt" });
+  assert.deepEqual(vmState({ ...books, state: "lost", disk_corrupt: true }), vmState({ ...books, state: "lost" }));
+});

@@ -11,8 +11,14 @@ export interface Shown {
 /** An update stops the app on purpose. */
 export const appFails = (vm: Vm): boolean => vm.state === "running" && vm.health === "failed" && vm.task !== "update";
 
+export const damagedBytes = (vm: Vm): number =>
+  (vm.damage_pending_bytes ?? 0) + (vm.damage_lost_bytes ?? 0) + (vm.damage_undecided_bytes ?? 0);
+
 export function vmState(vm: Vm): Shown {
   const word = capital(vm.state);
+  if (["running", "stopped", "waiting"].includes(vm.state) && (vm.disk_corrupt || damagedBytes(vm) > 0))
+    return { tone: "bad", word: vm.disk_corrupt ? "Disk corrupt" : "Disk damaged" };
+
   switch (vm.state) {
     case "running":
       if (vm.sync_state === "waiting") return { tone: "bad", word: "Writes blocked" };

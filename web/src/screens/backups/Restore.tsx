@@ -71,6 +71,8 @@ const UNENCRYPTED = (
   </Note>
 );
 
+const CORRUPT = <Note tone="warn">The disk is corrupt, so the snapshot will contain only the parts that PPN can repair.</Note>;
+
 /** Like useTask, for a restore that may skip damaged data. If it leaves gaps, `leadTo` keeps the dialog open to show them. */
 function useRestore() {
   const { task, run, leadTo } = useTask();
@@ -133,6 +135,7 @@ export function Restore({ places, first, vm, onClose }: Props) {
   return (
     <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={inPlace ? replace : restore}>
       <Effect replaced={inPlace ? present.name : undefined} />
+      {inPlace && present.disk_corrupt && CORRUPT}
       {places.length > 1 && (
         <Select label="Destination" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
       )}

@@ -32,6 +32,8 @@ const HEADINGS = {
   present: "Already in the pool",
 };
 
+const TONES: Record<string, string> = { failed: "bad", unavailable: "warn", done: "good" };
+
 const MODES: { value: Mode; title: string; text: string }[] = [
   { value: "all", title: "Everything", text: "No machine was stolen. Devices and keys are restored." },
   { value: "new-keys", title: "Use new keys", text: "A machine may have been stolen. You add the devices again." },
@@ -52,19 +54,19 @@ function Details({ item }: { item: Item }) {
 /** Lists the items that are not ready, grouped by state. */
 function Groups({ items }: { items: Item[] }) {
   const groups = Object.entries(HEADINGS)
-    .map(([state, heading]) => ({ heading, members: items.filter((item) => item.state === state) }))
+    .map(([state, heading]) => ({ state, heading, members: items.filter((item) => item.state === state) }))
     .filter(({ members }) => members.length > 0);
 
   return (
     <>
-      {groups.map(({ heading, members }) => (
-        <div key={heading}>
-          <h3>{heading}</h3>
+      {groups.map(({ state, heading, members }) => (
+        <div key={heading} class="stack">
+          <h3 class={`toned ${TONES[state] ?? "quiet"}`}>{heading}</h3>
           <ul class="rows" aria-label={heading}>
             {members.map((item) => (
               <li key={item.id}>
                 <div>
-                  <strong>{item.title}</strong>
+                  <span>{item.title}</span>
                   <span class="hint">
                     <Details item={item} />
                   </span>

@@ -20,8 +20,8 @@ export function StartAnyway({ vm, onClose }: VmDialog) {
   const [task, setTask] = useState<Task>();
   const start = async () => {
     const begun = await request<{ task: Task }>("POST", path`/v1/vms/${vm.id}/start-anyway`, { id: newId() });
-    await followTask(begun.task, setTask);
-    toast({ warning: `${vm.name} is starting. Check its files, because some may be damaged or missing.` });
+    const { notes } = await followTask(begun.task, setTask);
+    toast({ warning: `${vm.name} is starting. ${notes.join(" ")}` });
   };
 
   return (
@@ -32,7 +32,10 @@ export function StartAnyway({ vm, onClose }: VmDialog) {
       onClose={onClose}
       onSubmit={start}
     >
-      <p>PPN repairs the disk as far as it can, and permanently discards the parts that it cannot repair. This may be most of the data.</p>
+      <p>
+        PPN repairs the disk as far as it can, and removes the parts that it cannot repair. This may be most of the data. At best, a data
+        recovery specialist can get these parts back within 90 days.
+      </p>
       {hasCopy(vm) && <Note tone="warn">The replica will be updated from this disk. Starting from the replica is usually safer.</Note>}
       <TaskProgress task={task} />
     </FormDialog>
@@ -59,10 +62,15 @@ export function CorruptDisk({ vm }: { vm: Vm }) {
   );
   return (
     <Card title="The disk is corrupt" actions={actions}>
-      <p>
-        PPN does not start, replicate or back up this disk, so that the damage cannot spread. You can also{" "}
-        <a href={href("backups")}>restore a backup</a>.
-      </p>
+      <div class="stack">
+        <p>
+          PPN does not start, replicate or back up this disk, so that the damage cannot spread. If you have a backup, you can{" "}
+          <a href={href("backups")}>restore it</a>.
+        </p>
+        {vm.state === "running" && (
+          <Note tone="bad">The VM is still running, but new changes are not protected. Copy any recent work out of it now.</Note>
+        )}
+      </div>
     </Card>
   );
 }

@@ -1,10 +1,12 @@
 import { path } from "../../api/client";
 import type { Vm } from "../../api/types";
 import { bytes, count, dateTime } from "../../lib/format";
+import { damagedBytes, hasCopy } from "../../lib/states";
 import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
-import { Card, FormDialog, TaskProgress, toast } from "../../ui";
+import { Button, Card, FormDialog, TaskProgress, toast } from "../../ui";
+import { opened } from "../../ui/Advice";
 import { useTask } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
@@ -22,8 +24,6 @@ const STATES: Record<string, string> = {
   lost: "has no verified copy",
   undecided: "differs from the replica",
 };
-
-const damagedBytes = (vm: Vm): number => (vm.damage_pending_bytes ?? 0) + (vm.damage_lost_bytes ?? 0) + (vm.damage_undecided_bytes ?? 0);
 
 function useScrub(vm: Vm, acceptDamage: boolean) {
   const { task, run } = useTask();
@@ -109,6 +109,11 @@ export function DiskHealth({ vm }: { vm: Vm }) {
           <Opens small dialog={(close) => <Scrub vm={vm} onClose={close} />}>
             Scrub now
           </Opens>
+          {damaged > 0 && hasCopy(vm) && (
+            <Button small onClick={() => opened.set({ dialog: "start-from-replica", subject: vm.id })}>
+              Start from the replica
+            </Button>
+          )}
           {damaged > 0 && (
             <Opens small dialog={(close) => <AcceptDamage vm={vm} onClose={close} />}>
               Accept the damage

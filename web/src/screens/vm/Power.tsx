@@ -3,7 +3,7 @@ import { path, request } from "../../api/client";
 import type { Vm } from "../../api/types";
 import { newId } from "../../lib/id";
 import { useSession } from "../../store/session";
-import { Button, Checkbox, FormDialog, TaskProgress } from "../../ui";
+import { Button, Checkbox, FormDialog, Note, TaskProgress } from "../../ui";
 import { useTask } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import { isOn } from "./words";
@@ -27,6 +27,9 @@ function Stop({ vm, onClose }: VmDialog) {
         PPN asks the VM to shut down, and powers it off if it is still running after {vm.windows ? "15 minutes" : "a minute"}. The VM stays
         off until you start it again.
       </p>
+      {vm.disk_corrupt && (
+        <Note tone="warn">The disk is corrupt, so the VM will not start again. Copy any recent work out of it first.</Note>
+      )}
       <Checkbox
         label="Power off immediately"
         hint="Use this if the VM is not responding. Unsaved data will be lost."
@@ -52,7 +55,7 @@ export function Restart({ vm, onClose }: VmDialog) {
 
 export function Power({ vm }: { vm: Vm }) {
   const busy = Boolean(vm.task);
-  const startable = !busy && ["stopped", "failed", "paused", "waiting"].includes(vm.state);
+  const startable = !busy && !vm.disk_corrupt && ["stopped", "failed", "paused", "waiting"].includes(vm.state);
   return (
     <>
       {startable && (

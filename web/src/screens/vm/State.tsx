@@ -2,6 +2,7 @@ import { path, request } from "../../api/client";
 import type { Task, Vm } from "../../api/types";
 import { bytes, capital, list } from "../../lib/format";
 import { href } from "../../lib/route";
+import { damagedBytes } from "../../lib/states";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui";
@@ -71,6 +72,7 @@ export function State({ vm }: { vm: Vm }) {
   return (
     <>
       <CorruptDisk vm={vm} />
+      {damagedBytes(vm) > 0 && <Note tone="bad">The disk is damaged. See your options under “Disk health” below.</Note>}
       {note && vm.reason_advice?.cause_code !== "disk-corrupt" && (
         <Note tone={note.tone}>
           <Prose text={note.text} advice={note.advice} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}
