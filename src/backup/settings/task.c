@@ -171,8 +171,10 @@ static bool is_listed(const struct restore_all *restore)
 static void copy_report(json_t *item, const json_t *task)
 {
     const json_t *notes = json_object_get(task, "notes"), *result = json_object_get(task, "result");
+    const char *message = ppn_json_text(result, "message");
+    bool needs_stop = message[0] != '\0' && message[strlen(message) - 1] != '.';
 
-    plan_note(item, PLAN_NO_ADVICE, "%s", ppn_json_text(result, "message"));
+    plan_note(item, PLAN_NO_ADVICE, "%s%s", message, needs_stop ? "." : "");
     for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
         plan_note(item, PLAN_NO_ADVICE, "%s", json_string_value(json_array_get(notes, i)));
     (void)json_object_set(item, "old_ports", json_object_get(result, "old_ports"));

@@ -150,8 +150,9 @@ function Destination(props: Props) {
         <div>
           <strong>{place.location}</strong>
           <span class="hint">
-            <Badge {...verdict(state)} /> {summary(state, now)}
+            <Badge {...verdict(state)} />
           </span>
+          <span class="hint">{summary(state, now)}</span>
           {state.note !== "" && <Note tone="warn">{state.note}</Note>}
         </div>
         <Actions {...props} />
