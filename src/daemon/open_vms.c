@@ -40,7 +40,7 @@ static bool is_image_used(void *context, const struct ppn_hash *image)
 static void on_image_repair(void *context, const char *image, bool repaired, const char *note)
 {
     const struct node *node = context;
-    struct history_entry entry = {.action = "image-repair",
+    struct history_entry entry = {.action = "repair image",
                                   .result = repaired ? HISTORY_DONE : HISTORY_FAILED};
 
     history_text(entry.node, sizeof(entry.node), node->pool.name);

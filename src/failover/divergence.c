@@ -16,7 +16,7 @@ void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm
         return;
 
     node_tasks_record(
-        flows->tasks, "keep-disk", old->config.name,
+        flows->tasks, "keep disk", old->config.name,
         "the failover missed what the VM saved on %s while it ran without its replica; "
         "that disk is in the trash",
         flows->pool->name);

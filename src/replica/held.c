@@ -38,7 +38,7 @@ static void record_repair(struct node_held *held, const struct vm_replica_status
     if (status->state != VM_REPLICA_GOOD || status->busy || held->damage[0] == '\0')
         return;
 
-    node_tasks_record(held->flows->tasks, "replica-repair", held->name,
+    node_tasks_record(held->flows->tasks, "repair replica", held->name,
                       "repaired the replica on %s after finding that %s", held->flows->pool->name,
                       held->damage);
     held->damage[0] = '\0';
