@@ -268,6 +268,7 @@ def backup(draw):
         vm = world.vms[name]
         world.backups.append(vm.duplicate(vm.origin))
         world.backups[-1].ports = set(vm.ports)
+        world.backups[-1].settings = dict(vm.settings)
 
     def lists(game):
         until(game.lab.is_idle)
@@ -282,6 +283,7 @@ def restore(draw):
     def make(world):
         stored = world.backups[index]
         vm = stored.duplicate(new)
+        vm.settings = dict(stored.settings)  # Unlike a clone, it keeps the replication interval.
         if all(other.origin != stored.origin for other in world.vms.values()):
             vm.ports = stored.ports.difference(*(other.ports for other in world.vms.values()))
         return vm
