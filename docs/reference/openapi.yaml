@@ -2086,7 +2086,7 @@ paths:
       summary: Loads the backup key of any pool's recovery phrase on this node
       description: Call `PUT /v1/encryption/paper` first; both keys are discarded together. Not available through the web UI.
       requestBody:
-        description: The secret backup key and the public recovery key (64 bytes in total), which ppn derives from the phrase
+        description: The secret backup key (32 bytes), which ppn derives from the phrase
         content:
           application/octet-stream:
             schema: { type: string, format: binary }

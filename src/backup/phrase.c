@@ -39,7 +39,7 @@ struct node_phrase {
     struct signers signers;
     uint64_t revisions;
 
-    struct node_entered_phrase *held; /* from sodium_malloc, or NULL */
+    struct backup_secret *held; /* from sodium_malloc, or NULL */
     struct restorer *restorers;
     struct os_timer timer;
 };
@@ -160,8 +160,7 @@ enum ppn_error node_phrase_enrol(const struct node_backups *backups,
 /* ---- opening ---- */
 
 enum ppn_error node_phrase_hold(const struct node_backups *backups,
-                                const struct node_entered_phrase *entered,
-                                struct ppn_failure *failure)
+                                const struct backup_secret *entered, struct ppn_failure *failure)
 {
     struct node_phrase *phrase = backups->phrase;
     if (!node_keys_holds_phrase(backups->flows->keys))
@@ -178,15 +177,9 @@ enum ppn_error node_phrase_hold(const struct node_backups *backups,
     return PPN_OK;
 }
 
-bool node_phrase_held(const struct node_backups *backups, struct admission_key *recovery)
+bool node_phrase_held(const struct node_backups *backups)
 {
-    const struct node_entered_phrase *held = backups->phrase->held;
-    if (held == NULL || !node_keys_holds_phrase(backups->flows->keys))
-        return false;
-
-    if (recovery != NULL)
-        *recovery = held->recovery;
-    return true;
+    return backups->phrase->held != NULL && node_keys_holds_phrase(backups->flows->keys);
 }
 
 bool node_phrase_unseal(const struct node_backups *backups, const json_t *boxes, uint8_t *secret,
@@ -196,10 +189,10 @@ bool node_phrase_unseal(const struct node_backups *backups, const json_t *boxes,
     struct backup_box box;
     PPN_ASSERT(size <= sizeof(clear));
 
-    for (size_t i = 0; node_phrase_held(backups, NULL) && i < json_array_size(boxes); i++) {
+    for (size_t i = 0; node_phrase_held(backups) && i < json_array_size(boxes); i++) {
         const char *text = json_string_value(json_array_get(boxes, i));
         if (text == NULL || ppn_unhex(text, box.bytes, sizeof(box)) != PPN_OK ||
-            !backup_box_open(&backups->phrase->held->secret, &box, clear))
+            !backup_box_open(backups->phrase->held, &box, clear))
             continue;
 
         memcpy(secret, clear, size);

@@ -51,17 +51,11 @@ enum ppn_error node_phrase_enrol(const struct node_backups *backups,
 
 /* ---- opening ---- */
 
-struct node_entered_phrase {
-    struct backup_secret secret;
-    struct admission_key recovery; /* the public half */
-};
-
 /* Replaces the held phrase, which may be that of any pool. CONFLICT: no pool key is held. */
 enum ppn_error node_phrase_hold(const struct node_backups *backups,
-                                const struct node_entered_phrase *entered,
+                                const struct backup_secret *entered,
                                 struct ppn_failure *failure) PPN_CHECK;
-/* `recovery` may be NULL. */
-bool node_phrase_held(const struct node_backups *backups, struct admission_key *recovery);
+bool node_phrase_held(const struct node_backups *backups);
 /* Opens the first box of the array that fits the held phrase. False: there is none. */
 bool node_phrase_unseal(const struct node_backups *backups, const json_t *boxes, uint8_t *secret,
                         size_t size);

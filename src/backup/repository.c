@@ -345,7 +345,7 @@ static void on_boxes(void *context, const struct node_restic_result *result,
 static void try_phrase(struct node_repository_change *change)
 {
     struct node_restic_request request = {.repo = &change->repo, .context = change, .done = on_boxes};
-    if (change->boxes != NULL || !node_phrase_held(change->backups, NULL)) {
+    if (change->boxes != NULL || !node_phrase_held(change->backups)) {
         try_next_box(change);
         return;
     }

@@ -19,7 +19,7 @@ struct pending {
     const struct node_flows *flows;
     struct api_request *request;
     size_t size;
-    struct node_entered_phrase entered;
+    struct backup_secret entered;
 };
 
 static void on_gone(void *context, struct api_request *request)
@@ -100,7 +100,7 @@ static void on_body_end(void *context, struct api_request *request)
 {
     struct pending *pending = context;
     struct ppn_failure failure = PPN_FAILURE(
-        PPN_ERROR_INVALID, "the body must be the 64 bytes derived from the recovery phrase");
+        PPN_ERROR_INVALID, "the body must be the 32 bytes derived from the recovery phrase");
     (void)request;
 
     bool held = pending->size == sizeof(pending->entered) &&

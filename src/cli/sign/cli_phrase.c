@@ -18,7 +18,7 @@
 enum { STACK_WIPE_BYTES = 64 * 1024, PROMPT_MAX = 1024 };
 
 #define BACKUP_PHRASE "/v1/backup-phrase"
-#define CLEAR_SCREEN "\033[H\033[2J\033[3J"
+#define CLEAR_SCREEN  "\033[H\033[2J\033[3J"
 
 struct scratch {
     char typed[(2 * ADMISSION_PASSPHRASE_MAX) + 2], line[ADMISSION_PASSPHRASE_MAX + 1];
@@ -252,13 +252,12 @@ bool cli_phrase_enrol(struct cli *cli, const struct backup_certificate *certific
 
 static int send_backup_key(struct cli *cli, const struct cli_phrase *phrase)
 {
-    struct keys_pool_secret body[2];
+    struct keys_pool_secret body;
     json_auto_t *answer = NULL;
-    memcpy(&body[0], &phrase->backup, sizeof(body[0]));
-    memcpy(&body[1], &phrase->key, sizeof(body[1]));
+    memcpy(&body, &phrase->backup, sizeof(body));
 
-    int code = cli_phrase_send_keys(cli, body, 2, BACKUP_PHRASE, &answer);
-    sodium_memzero(body, sizeof(body));
+    int code = cli_phrase_send_keys(cli, &body, 1, BACKUP_PHRASE, &answer);
+    sodium_memzero(&body, sizeof(body));
     return code;
 }
 
