@@ -196,10 +196,18 @@ static void merge_marks(struct vm_script *script)
                               marks_of(script), marks_of(script));
 }
 
+/* A backup opens the source table only after the comparison, because the replica's rounds continue
+ * meanwhile, and remove the bitmap that the table names now. */
+static void open_table_to_fill(struct vm_script *script)
+{
+    if (vm_session_writes_table(vm_session_of(script)->consumer))
+        vm_session_open_table(script);
+}
+
 void vm_session_compare(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        vm_session_open_table, record, flush, run_checksums, load_list, vm_session_open_marks,
+        open_table_to_fill, record, flush, run_checksums, load_list, vm_session_open_marks,
         mark_next, vm_block_query_nodes, merge_marks, NULL};
     vm_script_call(script, steps);
 }

@@ -192,12 +192,12 @@ static void find_bitmap(struct vm_script *script)
 static void end_for_reader(struct vm_script *script)
 {
     const struct scrub_access *access = &vm_session_of(script)->table.access;
+    struct ppn_failure damaged;
     if (access->writes)
         return;
 
-    if (!access->present && access->damage.count > 0)
-        vm_script_fail_with(script,
-                            vm_damage_failure(vm_instance_of(script), &(struct ppn_failure){0}));
+    if (!access->present && vm_damage_failure(vm_instance_of(script), &damaged))
+        vm_script_fail_with(script, &damaged);
     else
         vm_script_return(script);
 }

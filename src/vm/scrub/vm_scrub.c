@@ -10,6 +10,7 @@
 #include "base/retry.h"
 #include "os/os_clock.h"
 #include "vm/disk/vm_snapshots.h"
+#include "vm/host/vm_base_image.h"
 #include "vm/host/vm_check.h"
 #include "vm/scrub/vm_scrub_job.h"
 
@@ -388,6 +389,15 @@ static bool may_scrub(const struct vm_scrubbed *vm, const struct vm_instance *in
     return vm_scrub_may_read(instance->host) && vm_disk_may(instance, VM_USE_SCRUB);
 }
 
+/* Whether the next activity only examines known damage again. That can repeat for days while the
+ * replica's machine is off, so it must not read the whole base image each time. */
+static bool is_retry(const struct vm_scrubbed *vm, const struct vm_instance *instance)
+{
+    const struct vm_scrub_job *job = vm->job;
+    return job->sweeping && job->found_next == job->found_count && vm->sweeps > 0 &&
+           scrub_ranges_bytes(&vm_damage_of(instance)->ranges, SCRUB_SUSPECT) == 0;
+}
+
 static void run_next(struct vm_scrubbed *vm, const struct vm_instance *instance)
 {
     struct vm_scrub_job *job = vm->job;
@@ -409,7 +419,8 @@ static void run_next(struct vm_scrubbed *vm, const struct vm_instance *instance)
     else
         return;
 
-    job->began = os_now(instance->host->loop);
+    job->image_since =
+        is_retry(vm, instance) ? VM_IMAGE_KNOWN_DAMAGE : os_now(instance->host->loop);
     vm_script_begin(&job->script, &(struct vm_plan){.steps = job->pass ? vm_scrub_pass_activity(job)
                                                                        : vm_scrub_repairing,
                                                     .done = on_activity,

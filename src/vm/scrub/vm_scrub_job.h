@@ -38,7 +38,7 @@ struct vm_scrub_pass {
 struct vm_scrub_job {
     struct vm_script script;
     struct vm_scope scope;
-    struct ppn_instant began; /* the present activity */
+    struct ppn_instant image_since; /* for vm_base_image_require in the present activity */
     struct vm_increment_round *visit;
     struct vm_scrub_helper helper;
 

@@ -47,7 +47,7 @@ void vm_scrub_await_image(struct vm_script *script)
 {
     const struct vm_scrub_job *job = script->owner;
 
-    if (vm_base_image_require(job->scope.host, vm_record_of(script), job->began, NULL) ==
+    if (vm_base_image_require(job->scope.host, vm_record_of(script), job->image_since, NULL) ==
         PPN_ERROR_BUSY)
         vm_script_wait(script, NULL);
 }
