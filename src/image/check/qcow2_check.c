@@ -7,28 +7,55 @@
 #include "base/assert.h"
 #include "image/check/qcow2_pass.h"
 
-enum { CONFIRMATIONS = 12, ATTEMPTS_MAX = 8 };
+enum { FILTERED_PASSES_MAX = 8, CONFIRMATIONS = 12, ATTEMPTS_MAX = 8 };
+
+static bool is_unchanged(const struct qcow2_file *file, uint64_t version)
+{
+    return version != 0 && version == file->version(file->context);
+}
+
+/* A guest can change thousands of clusters during one pass over a large disk. So passes are
+ * intersected until their findings fit into the list. Returns false if the list may lack the real
+ * fault, because it is full or a pass ended early. */
+static bool find_suspects(const struct qcow2_file *file, struct qcow2_findings *suspects)
+{
+    struct qcow2_filter filters[2];
+    bool complete = true;
+
+    for (uint32_t i = 0; i < FILTERED_PASSES_MAX; i++) {
+        struct qcow2_pass pass = {
+            .file = file, .earlier = i > 0 ? &filters[(i - 1) % 2] : NULL, .seen = &filters[i % 2]};
+        uint64_t version = file->version(file->context);
+
+        *pass.seen = (struct qcow2_filter){.salt = i};
+        complete &= qcow2_pass_run(&pass);
+        *suspects = pass.found;
+        if (suspects->count < QCOW2_FINDINGS_MAX || is_unchanged(file, version))
+            break;
+    }
+    return complete && suspects->count < QCOW2_FINDINGS_MAX;
+}
 
 static struct qcow2_finding attempt(const struct qcow2_file *file)
 {
-    struct qcow2_findings suspects = {0};
-    bool complete = true;
+    struct qcow2_findings suspects;
+    bool complete = find_suspects(file, &suspects);
 
-    for (uint32_t i = 0; i <= CONFIRMATIONS; i++) {
-        struct qcow2_pass pass = {.file = file, .suspects = i > 0 ? &suspects : NULL};
+    for (uint32_t i = 0; i < CONFIRMATIONS && suspects.count > 0; i++) {
+        struct qcow2_pass pass = {.file = file, .suspects = &suspects};
         uint64_t version = file->version(file->context);
-        complete &= qcow2_pass_run(&pass) && pass.found.count < QCOW2_FINDINGS_MAX;
 
-        /* A full list, or a pass that ended early, may have left out the real fault. */
+        complete &= qcow2_pass_run(&pass);
         suspects = pass.found;
-        if (suspects.count == 0)
-            return (struct qcow2_finding){complete ? QCOW2_SOUND : QCOW2_UNDECIDED, 0};
 
         /* One confirmation is enough if nobody wrote, which spares a failing disk. */
-        if (i > 0 && version != 0 && version == file->version(file->context))
+        if (is_unchanged(file, version))
             break;
     }
-    return suspects.all[0];
+
+    if (suspects.count > 0)
+        return suspects.all[0];
+    return (struct qcow2_finding){complete ? QCOW2_SOUND : QCOW2_UNDECIDED, 0};
 }
 
 struct qcow2_finding qcow2_check(const struct qcow2_file *file)

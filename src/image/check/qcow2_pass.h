@@ -23,6 +23,12 @@ struct qcow2_findings {
     struct qcow2_finding all[QCOW2_FINDINGS_MAX];
 };
 
+/* A Bloom filter with one hash function, for more findings than a list holds. */
+struct qcow2_filter {
+    uint64_t salt;
+    uint8_t bits[64 * 1024];
+};
+
 struct qcow2_table {
     uint64_t offset, count;
 };
@@ -30,6 +36,8 @@ struct qcow2_table {
 struct qcow2_pass {
     const struct qcow2_file *file;
     const struct qcow2_findings *suspects; /* if set, all other findings are ignored */
+    const struct qcow2_filter *earlier;    /* likewise */
+    struct qcow2_filter *seen;             /* if set, it also gets what does not fit into `found` */
     struct qcow2_findings found;
     struct qcow2_finding fatal; /* what ended the pass early */
 

@@ -13,14 +13,38 @@ static bool contains(const struct qcow2_findings *findings, struct qcow2_finding
     return false;
 }
 
+static uint64_t filter_bit(const struct qcow2_filter *filter, struct qcow2_finding finding)
+{
+    const uint64_t golden_ratio = UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t hash = (finding.offset + finding.verdict + (filter->salt << 48)) * golden_ratio;
+
+    return ((hash ^ hash >> 32) * golden_ratio >> 32) % (8 * sizeof(filter->bits));
+}
+
+static bool filter_has(const struct qcow2_filter *filter, struct qcow2_finding finding)
+{
+    uint64_t bit = filter_bit(filter, finding);
+    return (filter->bits[bit / 8] & 1U << bit % 8) != 0;
+}
+
+static void filter_add(struct qcow2_filter *filter, struct qcow2_finding finding)
+{
+    uint64_t bit = filter_bit(filter, finding);
+    filter->bits[bit / 8] |= (uint8_t)(1U << bit % 8);
+}
+
 void qcow2_report(struct qcow2_pass *pass, enum qcow2_verdict verdict, uint64_t offset)
 {
     struct qcow2_finding finding = {verdict, offset};
 
-    if (pass->in_snapshot)
-        pass->snapshot_damaged = true;
-    else if (pass->found.count < QCOW2_FINDINGS_MAX && !contains(&pass->found, finding) &&
-             (!pass->suspects || contains(pass->suspects, finding)))
+    pass->snapshot_damaged |= pass->in_snapshot;
+    if (pass->in_snapshot || (pass->suspects && !contains(pass->suspects, finding)) ||
+        (pass->earlier && !filter_has(pass->earlier, finding)))
+        return;
+
+    if (pass->seen)
+        filter_add(pass->seen, finding);
+    if (pass->found.count < QCOW2_FINDINGS_MAX && !contains(&pass->found, finding))
         pass->found.all[pass->found.count++] = finding;
 }
 
