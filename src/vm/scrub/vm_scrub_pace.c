@@ -1,33 +1,20 @@
 // SPDX-License-Identifier: ISC
 #include "vm/scrub/vm_scrub_pace.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include <inttypes.h>
 
+#include "base/log.h"
+#include "os/os_process_io.h"
 #include "vm/scrub/vm_scrub_job.h"
-
-static uint64_t counter(const char *text, const char *name)
-{
-    const char *at = strstr(text, name);
-    return at ? strtoull(at + strlen(name), NULL, 10) : 0;
-}
 
 /* The kernel's counters leave out what the page cache serves, which a scrub does not slow. */
 static uint64_t guest_bytes(const struct vm_host *host)
 {
     uint64_t bytes = 0;
 
-    for (uint32_t i = 0; i < host->instance_count; i++) {
-        char path[32], text[512];
-        if (!host->instances[i]->process)
-            continue;
-
-        (void)snprintf(path, sizeof(path), "/proc/%d/io",
-                       (int)os_child_pid(host->instances[i]->process));
-        if (os_file_read_text(path, text, sizeof(text)) == PPN_OK)
-            bytes += counter(text, "\nread_bytes:") + counter(text, "\nwrite_bytes:");
-    }
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        if (host->instances[i]->process)
+            bytes += os_process_io_bytes(os_child_pid(host->instances[i]->process));
     return bytes;
 }
 
@@ -52,6 +39,9 @@ void vm_scrub_slice_end(struct vm_host *host, struct vm_scrub_slice slice)
 
     int64_t rest_ms =
         scrub_rest_ms((now.ns - slice.began.ns) / ppn_ms(1).ns, bytes - slice.guest_bytes);
-    if (rest_ms > 0)
-        host->scrubs->rest_until = ppn_after(now, ppn_ms(rest_ms));
+    if (rest_ms <= 0)
+        return;
+
+    ppn_log(PPN_LOG_INFO, "scrub-resting", "ms=%" PRId64, rest_ms);
+    host->scrubs->rest_until = ppn_after(now, ppn_ms(rest_ms));
 }
