@@ -6,7 +6,8 @@
  * That number may only rise.
  *
  * ppn-stream gets no environment and may open no file. If the file $PPN_CLOCKS/stream exists, that
- * program gets this library too, and its steady clocks are ahead by the file's size. */
+ * program gets this library too, and its steady clocks are ahead by the file's size. The file
+ * $PPN_CLOCKS/backup does the same for ppn-backup. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -23,10 +24,13 @@ enum { STREAM_CLOCK_FD = 99 };
 static char *const *environment_of(const char *program, char *const environment[])
 {
     static char text[512];
-    static char *const own[] = {text, "PPN_IS_STREAM=1", NULL};
-    if (strcmp(basename(program), "ppn-stream") != 0 || getenv("PPN_CLOCKS") == NULL)
+    static char *own[] = {text, "PPN_IS_STREAM=1", NULL, NULL};
+    const char *name = basename(program);
+    if ((strcmp(name, "ppn-stream") != 0 && strcmp(name, "ppn-backup") != 0) ||
+        getenv("PPN_CLOCKS") == NULL)
         return environment;
-    snprintf(text, sizeof text, "%s/stream", getenv("PPN_CLOCKS"));
+    own[2] = environment != NULL ? environment[0] : NULL; /* the PATH */
+    snprintf(text, sizeof text, "%s/%s", getenv("PPN_CLOCKS"), name + strlen("ppn-"));
     int file = open(text, O_RDONLY | O_CLOEXEC);
     snprintf(text, sizeof text, "LD_PRELOAD=%s", getenv("LD_PRELOAD"));
     return file >= 0 && dup2(file, STREAM_CLOCK_FD) >= 0 ? own : environment;
