@@ -12,6 +12,7 @@
 #include "failover/takeover.h"
 #include "failover/takeover_plan.h"
 #include "node/api/action.h"
+#include "node/api/passkey_check.h"
 #include "node/api/survey.h"
 
 enum { WORD_MAX = 2 * PPN_NAME_MAX + 1, PATH_SIZE = 2 * PPN_ID_SIZE + 32 };
@@ -295,6 +296,14 @@ static void plan_when_heard(struct asking *asking)
         node_member_was(asking->flows->pool, &asking->flows->pool->identity.id, machine) ||
         (asking->heard.life == NODE_LIFE_DAEMON &&
          node_takeover_has_damaged(asking->flows, machine));
+
+    /* On a live machine, a failover kills guests and discards their latest writes. */
+    const struct node_call call = {.flows = asking->flows, .request = asking->request};
+    if (asking->params.alive && !asking->dry_run && !node_call_require_passkey(&call)) {
+        free_asking(asking);
+        return;
+    }
+
     if ((asking->params.alive || node_life_check(asking->heard.life, asking->dead_name,
                                                  asking->heard.witness, &failure) == PPN_OK) &&
         node_takeover_plan(asking->flows, &asking->params, &asking->heard, &asking->rows,
