@@ -9,14 +9,16 @@
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_host.h"
+#include "vm/scrub/vm_scrub.h"
 
 enum { START_S = 30 }; /* the task waits this long for the guest to run again */
 
-enum step { BEGUN, DECIDING, STEPS };
+enum step { BEGUN, DECIDING, SCRUBBING, STEPS };
 
 struct work {
     struct node_task *task;
     const struct node_flows *flows;
+    struct vm_scrub_waiter *scrub;
     struct vm_hold *hold;
     struct vm_conversion *conversion;
     bool awaits_guest, wiped;
@@ -33,8 +35,13 @@ struct node_task_step node_encrypt_first_step(const struct ppn_vm_info *vm, cons
         ppn_hex(vm->config.lock.key_id, PPN_KEY_ID_SIZE, old_key_id);
     (void)snprintf(text, NODE_ENCRYPT_TEXT, "%s %s", sealed ? "Sealing" : "Encrypting",
                    vm->config.name);
+
+    /* The new disk gets new checksums and replaces the replica, so this is the last chance to detect
+     * and repair damage. Without a replica or an earlier scrub, there is nothing to compare with. */
+    bool scrubs = vm->status.protection.replica_node[0] != '\0' ||
+                  vm->status.damage.scrubbed_unix_ms != 0 || ppn_is_damaged(&vm->status.damage);
     return (struct node_task_step){
-        .row = BEGUN,
+        .row = scrubs ? SCRUBBING : BEGUN,
         .text = text,
         .state = json_pack("{s:I, s:b, s:b, s:s, s:s, s:s, s:s}", "grace_seconds",
                            (json_int_t)grace_seconds, "ran", ran, "sealed", sealed, "old_key_id",
@@ -222,6 +229,40 @@ static void on_done(void *context, bool wiped, const struct ppn_failure *failure
     }
 }
 
+static void on_scrubbed(void *context, const struct vm_scrub_report *report,
+                        const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    (void)report;
+
+    work->scrub = NULL;
+    if (failure != NULL)
+        node_task_end(work->task, failure, NULL);
+    else
+        node_task_go(work->task, BEGUN);
+}
+
+static void scrub(void *context)
+{
+    struct work *work = context;
+    struct vm_scrub_request request = {.vm = *node_task_vm(work->task),
+                                       .scope = VM_SCRUB_DISK,
+                                       .done = on_scrubbed,
+                                       .context = work};
+    struct ppn_failure failure;
+
+    node_task_note(work->task, "Checking the disk for damage.");
+    if (vm_scrub_begin(work->flows->host, &request, &work->scrub, &failure) != PPN_OK)
+        node_task_end(work->task, &failure, NULL);
+}
+
+/* A task resumes while the daemon is still starting, when scrubs may not be available yet. */
+static void scrub_soon(void *context)
+{
+    const struct work *work = context;
+    node_task_after(work->task, ppn_ms(0), scrub);
+}
+
 static void convert(void *context)
 {
     static const struct vm_conversion_hooks hooks = {
@@ -252,7 +293,8 @@ static void decide(void *context)
 }
 
 static const struct node_step_row steps[STEPS] = {
-    [BEGUN] = {"begun", .run = convert},
+    [SCRUBBING] = {"scrubbing", .run = scrub_soon},
+    [BEGUN] = {"begun", "Encrypting the disk", .run = convert},
     [DECIDING] = {"deciding", "Replacing and overwriting the old files", .run = decide,
                   .no_return = true},
 };
@@ -260,15 +302,21 @@ static const struct node_step_row steps[STEPS] = {
 static bool open_work(void *work, struct node_task *task, void *flows)
 {
     *(struct work *)work = (struct work){.task = task, .flows = flows};
-    node_task_rewind(task, BEGUN);
+    if (node_task_row(task) != SCRUBBING)
+        node_task_rewind(task, BEGUN);
     return true;
 }
 
 static void give_up(void *context, const struct ppn_failure *failure)
 {
-    const struct work *work = context;
+    struct work *work = context;
+    vm_scrub_cancel(work->scrub);
+    work->scrub = NULL;
+
     if (work->conversion != NULL)
         vm_conversion_cancel(work->conversion, failure);
+    else if (work->hold == NULL)
+        node_task_end(work->task, failure, NULL);
 }
 
 static void cancel(void *work)
@@ -281,6 +329,7 @@ static void cancel(void *work)
 static void close_work(void *context)
 {
     const struct work *work = context;
+    vm_scrub_cancel(work->scrub);
     vm_conversion_abandon(work->conversion);
     vm_hold_release(work->hold);
 }
