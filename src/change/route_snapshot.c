@@ -11,6 +11,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
+#include "replica/recovery_fetch.h"
 #include "replica/replicas.h"
 
 struct arguments {
@@ -153,6 +154,7 @@ static enum ppn_error find_holder(const struct node_call *call, struct node_memb
     const struct node_pool *pool = call->flows->pool;
     if (!ppn_name_valid(api_request_segment(call->request, 1)) ||
         !node_member_by_name(pool, arguments->node, holder) ||
+        !node_recovery_may_offer(holder, call->vm.info.status.protection.replica_node) ||
         ppn_node_id_equal(&holder->id, &pool->identity.id))
         return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND,
                              PPN_NEXT(LIST_RECOVERY_POINTS, call->vm.info.config.name),

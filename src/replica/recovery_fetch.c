@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/vm_fields.h"
 #include "node/api/rpc.h"
+#include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
 #include "replica/held_recovery.h"
@@ -33,6 +34,11 @@ struct node_recovery_fetch {
     struct vm_checksums *checksums;
     struct vm_checksums_result compared;
 };
+
+bool node_recovery_may_offer(const struct node_member *member, const char *replica_node)
+{
+    return (member->rights & PPN_RIGHT_RENTED) == 0 || strcmp(member->name, replica_node) == 0;
+}
 
 /* ---- asking the holder ---- */
 

@@ -29,7 +29,12 @@
 #include "vm/job/vm_script.h"
 
 struct node_flows;
+struct node_member;
 struct node_recovery_fetch;
+
+/* A rented machine keeps recovery points only while it has the VM's replica, so any others that it
+ * offers are invented. */
+bool node_recovery_may_offer(const struct node_member *member, const char *replica_node);
 
 struct node_recovery_fetch_config {
     const struct node_flows *flows;

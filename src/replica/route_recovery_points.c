@@ -6,6 +6,7 @@
 #include "node/api/survey.h"
 #include "node/pool/shared_settings.h"
 #include "replica/holdings.h"
+#include "replica/recovery_fetch.h"
 #include "replica/replicas.h"
 
 /* Only machines with `operate` get here, and those may see every replica. */
@@ -54,6 +55,7 @@ struct listing {
     const struct node_flows *flows;
     struct api_request *request;
     struct node_survey *survey;
+    char replica_node[PPN_NAME_MAX + 1];
     json_t *result;
 };
 
@@ -62,7 +64,8 @@ static bool add_points(void *context, const struct ppn_node_id *id, json_t *answ
     const struct listing *listing = context;
     const json_t *points = json_object_get(answer, "recovery_points");
     struct node_member member;
-    if (!node_member_by_id(listing->flows->pool, id, &member))
+    if (!node_member_by_id(listing->flows->pool, id, &member) ||
+        !node_recovery_may_offer(&member, listing->replica_node))
         return true;
     if (points == NULL)
         (void)json_array_append_new(json_object_get(listing->result, "unreachable"),
@@ -109,6 +112,8 @@ static void list_all(const struct node_call *call)
     ppn_request_id_text(&call->vm.info.id, vm);
     (void)snprintf(path, sizeof(path), "/v1/copies/%s/recovery-points", vm);
     *listing = (struct listing){.flows = call->flows, .request = call->request};
+    (void)ppn_text_copy(listing->replica_node, sizeof(listing->replica_node),
+                        call->vm.info.status.protection.replica_node);
     listing->survey =
         node_survey_begin(&(struct node_survey_config){.flows = call->flows,
                                                        .path = path,
