@@ -1,2 +1,3 @@
 ppn_fuzz(restic SOURCES restic.c LINK ppn_restic_job)
 ppn_fuzz(restic_format SOURCES restic_format.c LINK ppn_restic_job)
+ppn_fuzz(restic_escrow SOURCES restic_escrow.c LINK ppn_restic_job ppn_vm_key)

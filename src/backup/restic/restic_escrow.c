@@ -6,6 +6,8 @@
  * there, and the boxes are its tags. restic cannot reinitialise a damaged repository, so the next N
  * takes over from it. */
 
+#include "backup/restic/restic_escrow.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,12 +16,13 @@
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_key.h"
 #include "base/json.h"
+#include "encryption/keys/core/backup_key.h"
 #include "os/os_file.h"
 
 #define PUBLIC_PASSWORD "ppn-recovery"
 #define BOX_TAG         "box1="
 
-enum { ESCROWS_MAX = 4, BOXES_MAX = 256, TAG_TEXT = 80, TAGS_TEXT = 8192 };
+enum { ESCROWS_MAX = 4, TAG_TEXT = 80, TAGS_TEXT = 8192 };
 
 static enum ppn_error run(struct restic_job *job, const char *const *arguments)
 {
@@ -71,13 +74,16 @@ static enum ppn_error open_escrow(const struct restic_job *job, int number, bool
 
 /* ---- reading ---- */
 
-static void collect_boxes(const json_t *snapshots, json_t *boxes)
+void restic_escrow_boxes(const json_t *snapshots, json_t *boxes)
 {
     for (size_t i = 0; i < json_array_size(snapshots); i++) {
         const json_t *tags = json_object_get(json_array_get(snapshots, i), "tags");
-        for (size_t k = 0; k < json_array_size(tags) && json_array_size(boxes) < BOXES_MAX; k++) {
+        for (size_t k = 0; k < json_array_size(tags) && json_array_size(boxes) < RESTIC_BOXES_MAX;
+             k++) {
             const char *tag = json_string_value(json_array_get(tags, k));
-            if (tag != NULL && strncmp(tag, BOX_TAG, strlen(BOX_TAG)) == 0)
+            struct backup_box box;
+            if (tag != NULL && strncmp(tag, BOX_TAG, strlen(BOX_TAG)) == 0 &&
+                ppn_unhex(tag + strlen(BOX_TAG), box.bytes, sizeof(box)) == PPN_OK)
                 (void)json_array_append_new(boxes, json_string(tag + strlen(BOX_TAG)));
         }
     }
@@ -95,7 +101,7 @@ enum ppn_error restic_job_boxes(struct restic_job *job)
         struct restic_job escrow;
         if (open_escrow(job, number, false, &escrow) == PPN_OK &&
             list(&escrow, &snapshots) == PPN_OK)
-            collect_boxes(snapshots, boxes);
+            restic_escrow_boxes(snapshots, boxes);
         os_close(&escrow.folder);
     }
     return PPN_OK;
