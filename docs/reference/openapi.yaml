@@ -2452,7 +2452,7 @@ paths:
                       pool: { type: string }
                       pool_id: { type: string, description: The recovery sheet shows its first 32 digits }
                       guest_range: { type: string }
-                      phrase_verified: { type: boolean, description: The recovery phrase that was entered on this node belongs to that pool }
+                      phrase_verified: { type: boolean, description: "The recovery phrase that was entered on this node opens the keys in these settings. A stolen machine can forge this, so also check `pool_id`" }
                       writer: { type: string, description: The machine that signed them }
                       time_unix_ms: { type: integer }
                   items: { type: array, items: { $ref: '#/components/schemas/RestoreItem' } }

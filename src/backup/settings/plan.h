@@ -41,6 +41,6 @@ json_t *restore_plan_view(const struct restore_inputs *inputs);
 /* Chooses each VM's latest backup up to `until_ms`, from snapshots that are sorted oldest first. Of
  * several VMs with one name, the latest wins. An entry has "backup", "vm", "name", "pool",
  * "time_unix_ms", "stale" (over a week older than the newest) and "unencrypted" (the VM was encrypted
- * later). */
+ * later). source.h adds "suspect" if the backup's writer is not trusted. */
 json_t *restore_choose_backups(const struct restic_snapshot *snapshots, size_t count,
                                int64_t until_ms, int64_t now_ms);

@@ -222,7 +222,7 @@ static void restore_vm(const struct plan *plan, json_t *item, const struct match
     bool of_old_pool =
         json_equal(json_object_get(backup, "pool"), json_object_get(plan->source, "old_pool"));
     bool removed = of_old_pool && plan->old != NULL && vm->old == NULL;
-    bool stale = plan_flag(backup, "stale");
+    bool stale = plan_flag(backup, "stale"), suspect = plan_flag(backup, "suspect");
 
     if (stale && (removed || !of_old_pool)) {
         plan_skipped(
@@ -235,7 +235,7 @@ static void restore_vm(const struct plan *plan, json_t *item, const struct match
     json_t *body =
         json_pack("{ss ss ss sb}", "place", ppn_json_text(plan->source, "place"), "backup",
                   ppn_json_text(backup, "backup"), "name", vm->name, "as_it_was", true);
-    if (stale || removed)
+    if (stale || removed || suspect)
         (void)ppn_json_put(body, "stopped", json_true());
     if (plan->confirmed && plan_flag(vm->old, "no_backup"))
         (void)ppn_json_put(body, "no_backup", json_true());
@@ -245,7 +245,11 @@ static void restore_vm(const struct plan *plan, json_t *item, const struct match
                json_pack("[{ss so} {ss}]", "do", "restore", "body", body, "do", "wait"));
     (void)ppn_json_put(item, "retired", json_boolean(stale || removed));
 
-    if (stale || removed)
+    if (suspect)
+        plan_note(item, PLAN_NO_ADVICE,
+                  "It is not started, because a revoked or unknown machine wrote this backup. If "
+                  "that machine was stolen, restore a backup from before the theft instead.");
+    else if (stale || removed)
         plan_note(item, PLAN_NO_ADVICE, "It is not started, because %s.",
                   removed ? "it appears to have been removed"
                           : "its backups ended long before the others");

@@ -106,6 +106,23 @@ static bool choose_settings(const struct restore_source *source)
     return false;
 }
 
+/* Marks the VMs whose chosen backup came from a revoked machine, or has forged settings. */
+static void mark_suspects(const struct restore_source *source)
+{
+    for (size_t i = 0; i < source->read_count; i++) {
+        const struct candidate *candidate = &source->candidates[i];
+        json_t *backup =
+            ppn_json_item(json_object_get(source->found, "backups"), "backup", candidate->id);
+        struct ppn_failure why;
+        if (backup == NULL || candidate->record == NULL)
+            continue;
+
+        json_auto_t *settings = settings_record_verify(candidate->record, source->log, &why);
+        if (settings == NULL && why.code != PPN_ERROR_VERSION)
+            (void)ppn_json_put(backup, "suspect", json_true());
+    }
+}
+
 static bool has_read_enough(const struct restore_source *source)
 {
     bool read_all = source->read_count == source->count;
@@ -146,6 +163,7 @@ static void read_next(struct restore_source *source)
     const struct node_restic_request request = {
         .repo = &source->repo, .context = source, .done = on_described};
     if (has_read_enough(source)) {
+        mark_suspects(source);
         finish(source, NULL);
         return;
     }

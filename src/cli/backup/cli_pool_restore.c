@@ -60,7 +60,8 @@ static void print_origin(const json_t *settings, FILE *out)
     cli_when_text(cli_number(settings, "time_unix_ms", 0), when);
     (void)fprintf(out,
                   "These are the settings of the pool %s, as signed by its machine %s (%s).\n"
-                  "The old recovery phrase has %sconfirmed that this is your pool.\n"
+                  "The old recovery phrase has %sopened their keys.\n"
+                  "A stolen machine can forge all of this, except the pool ID.\n"
                   "Compare the pool ID with your recovery sheet: %.32s\n"
                   "To exclude a person or device, pass the name in brackets to --skip.\n\n",
                   cli_text(settings, "pool"), cli_text(settings, "writer"), when,

@@ -86,7 +86,7 @@ function Origin({ settings }: { settings: NonNullable<Preview["settings"]> }) {
       rows={[
         ["Old pool", settings.pool],
         ["Pool ID", <span class="exact">{settings.pool_id.slice(0, 32)}</span>],
-        ["Confirmed by the old recovery phrase", settings.phrase_verified ? "Yes" : "No"],
+        ["Keys opened with the old recovery phrase", settings.phrase_verified ? "Yes" : "No"],
         ["Settings signed", `${dateTime(settings.time_unix_ms)}, by ${settings.writer}`],
       ]}
     />
