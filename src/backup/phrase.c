@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include "admission/admission.h"
 #include "backup/flow.h"
 #include "base/assert.h"
 #include "base/json.h"
@@ -11,13 +12,14 @@
 #include "node/api/rpc.h"
 #include "node/tasks/tasks.h"
 
-#define PREFIX       "backup-phrase/"
-#define RESTORE_KIND "restore"
+#define PREFIX           "backup-phrase/"
+#define RESTORE_KIND     "restore"
+#define RESTORE_ALL_KIND "restore-all"
 
 enum { SETTING_VERSION = 1, ID_SIZE = 16, POLL_S = 5, SILENCE_S = 60, TASKS_TEXT_MAX = 4 << 20 };
 enum { BY_POOL_KEY = 1 << ADMISSION_RECOVERY_MAX };
 
-/* A member to which this node has forwarded a restore. */
+/* A member whose restores may need the phrase that this node holds. */
 struct restorer {
     struct restorer *next;
     struct node_rpc call;
@@ -218,8 +220,11 @@ static void forget(struct node_phrase *phrase)
 static void on_tasks(void *context, json_t *answer, const struct ppn_failure *failure)
 {
     struct restorer *restorer = context;
+    const json_t *tasks = json_object_get(answer, "tasks");
     (void)failure;
-    restorer->busy = ppn_json_item(json_object_get(answer, "tasks"), "kind", RESTORE_KIND) != NULL;
+
+    restorer->busy = ppn_json_item(tasks, "kind", RESTORE_ALL_KIND) != NULL ||
+                     ppn_json_item(tasks, "kind", RESTORE_KIND) != NULL;
 }
 
 /* This includes "restore-all", which spans the restores of all VMs. */
@@ -232,29 +237,7 @@ static bool restores_here(const struct node_tasks *tasks)
     return false;
 }
 
-static void poll_restores(void *context)
-{
-    struct node_phrase *phrase = context;
-    struct node_keys *keys = phrase->flows->keys;
-    if (!node_keys_holds_phrase(keys)) {
-        node_keys_pin_phrase(keys, false);
-        forget(phrase);
-        return;
-    }
-
-    bool busy = restores_here(phrase->flows->tasks);
-    for (struct restorer *restorer = phrase->restorers; restorer; restorer = restorer->next) {
-        if (!node_rpc_is_open(&restorer->call) &&
-            !node_rpc_send(&restorer->call, WIRE_API_GET, "/v1/tasks", "unfinished=1", NULL))
-            restorer->busy = false;
-        busy = busy || restorer->busy;
-    }
-
-    node_keys_pin_phrase(keys, busy);
-    os_timer_after(&phrase->timer, ppn_seconds(POLL_S));
-}
-
-static void follow(struct node_phrase *phrase, const struct ppn_node_id *member)
+static void follow(struct node_phrase *phrase, const struct ppn_node_id *member, bool busy)
 {
     struct restorer **at = &phrase->restorers;
     while (*at != NULL && !ppn_node_id_equal(&(*at)->call.member, member))
@@ -271,7 +254,42 @@ static void follow(struct node_phrase *phrase, const struct ppn_node_id *member)
                                         .context = *at,
                                         .answered = on_tasks};
     }
-    (*at)->busy = true;
+    (*at)->busy |= busy;
+}
+
+/* A member that restores the whole pool may place an encrypted VM here hours later. */
+static void follow_trusted_members(struct node_phrase *phrase)
+{
+    const struct node_pool *pool = phrase->flows->pool;
+
+    for (uint32_t i = 0; i < admission_member_count(pool->log); i++) {
+        const struct ppn_node_id *member = &admission_member_at(pool->log, i)->id;
+        if (!ppn_node_id_equal(member, &pool->identity.id) && node_shared_trusted(pool, member))
+            follow(phrase, member, false);
+    }
+}
+
+static void poll_restores(void *context)
+{
+    struct node_phrase *phrase = context;
+    struct node_keys *keys = phrase->flows->keys;
+    if (!node_keys_holds_phrase(keys)) {
+        node_keys_pin_phrase(keys, false);
+        forget(phrase);
+        return;
+    }
+
+    follow_trusted_members(phrase);
+    bool busy = restores_here(phrase->flows->tasks);
+    for (struct restorer *restorer = phrase->restorers; restorer; restorer = restorer->next) {
+        if (!node_rpc_is_open(&restorer->call) &&
+            !node_rpc_send(&restorer->call, WIRE_API_GET, "/v1/tasks", "unfinished=1", NULL))
+            restorer->busy = false;
+        busy = busy || restorer->busy;
+    }
+
+    node_keys_pin_phrase(keys, busy);
+    os_timer_after(&phrase->timer, ppn_seconds(POLL_S));
 }
 
 void node_phrase_pin(const struct node_backups *backups, const struct ppn_node_id *member)
@@ -281,7 +299,7 @@ void node_phrase_pin(const struct node_backups *backups, const struct ppn_node_i
         return;
 
     if (!ppn_node_id_equal(member, &flows->pool->identity.id))
-        follow(backups->phrase, member);
+        follow(backups->phrase, member, true);
     node_keys_pin_phrase(flows->keys, true);
     os_timer_after(&backups->phrase->timer, ppn_seconds(POLL_S));
 }
