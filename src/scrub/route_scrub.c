@@ -53,11 +53,16 @@ static const struct vm_instance *find_vm(const struct scrub *scrub)
     return instance;
 }
 
+static bool is_paused(const struct scrub *scrub)
+{
+    return scrub->flows->pool->load.power == PPN_POWER_BATTERY && !scrub->accepts;
+}
+
 static void poll_again(const struct scrub *scrub)
 {
     const struct node_pool *pool = scrub->flows->pool;
 
-    if (pool->load.power == PPN_POWER_BATTERY && !scrub->accepts)
+    if (is_paused(scrub))
         node_task_note(scrub->task, "The scrub is paused while %s is on battery.", pool->name);
     node_task_repeat(scrub->task, ppn_ms(POLL_MS));
 }
@@ -126,7 +131,7 @@ static const struct ppn_failure *remaining_damage(const struct scrub *scrub,
     if (scrub->images.damaged > 0)
         return ppn_advised(
             failure, PPN_ERROR_CORRUPT, PPN_NEXT(STATUS),
-            "an image on %s is damaged, and no other machine could repair it; see {next}",
+            "an image on %s is damaged or unreadable, and could not be repaired; see {next}",
             scrub->flows->pool->name);
     if (!instance)
         return NULL;
@@ -169,6 +174,11 @@ static void scrub_images(void *work)
         if (!instance)
             return;
         demand = &instance->vm.record.config.demand;
+    }
+
+    if (is_paused(scrub)) {
+        poll_again(scrub);
+        return;
     }
 
     if (scrub->accepts)

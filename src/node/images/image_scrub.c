@@ -576,9 +576,9 @@ struct image_scrub_report image_scrub_request(struct image_scrub *scrub,
             entry->needs_copy = false;
 
         report.pending += error == PPN_ERROR_BUSY;
-        report.checked += error == PPN_OK || error == PPN_ERROR_CORRUPT;
         report.repaired += error == PPN_OK && happened_since(entry->repaired_at, since);
-        report.damaged += error == PPN_ERROR_CORRUPT && !entry->scan.record.accepted;
+        report.damaged +=
+            error == PPN_ERROR_IO || (error == PPN_ERROR_CORRUPT && !entry->scan.record.accepted);
     }
     return report;
 }
