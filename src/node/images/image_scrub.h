@@ -45,8 +45,8 @@ enum ppn_error image_scrub_require(struct image_scrub *scrub, const struct ppn_h
                                    struct ppn_instant since, struct ppn_failure *failure) PPN_CHECK;
 
 struct image_scrub_report {
-    uint32_t pending, checked; /* `checked` includes the next two */
-    uint32_t repaired, damaged;
+    uint32_t pending, repaired;
+    uint32_t damaged; /* includes those that could not be opened */
 };
 
 /* Verifies a VM's images, or all with a NULL `demand`. Poll it with the same `since` until nothing

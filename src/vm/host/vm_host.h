@@ -36,7 +36,7 @@ struct vm_host;
 struct vm_host_hooks {
     /* The base image by its hash; false when it is not here. */
     bool (*image)(void *context, const struct ppn_hash *hash, struct vm_image *image);
-    /* image_store_require for that image; NULL: images are not verified. */
+    /* vm_base_image_require for that image; NULL: images are not verified. */
     enum ppn_error (*require_image)(void *context, const struct ppn_hash *hash,
                                     struct ppn_instant since, struct ppn_failure *failure);
     /* Whether a VM that waits may start now; if not, why, for people. */
