@@ -64,9 +64,9 @@ json_t *node_backup_question_json(const struct node_backup_question *question)
     char round[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
     ppn_request_id_text(&question->round, round);
     ppn_request_id_text(&question->point, point);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:b}", "verb", verbs[question->verb], "round",
-                     round, "place", question->repo, "kind", kinds[question->kind], "point", point,
-                     "stream", question->stream, "filled_bytes",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:b}", "verb", verbs[question->verb],
+                     "round", round, "place", question->repo, "kind", kinds[question->kind],
+                     "point", point, "stream", question->stream, "filled_bytes",
                      (json_int_t)question->filled_bytes, "accept_damage", question->accept_damage);
 }
 
@@ -313,12 +313,12 @@ static void on_repaired(void *context, const struct vm_scrub_report *report,
 /* After a second failure the whole disk is searched, because the runner begins only a few rounds. */
 static void take(struct round *round, const char *checksums_path)
 {
-    struct vm_scrub_request request = {
-        .vm = round->vm,
-        .scope = damaged_rounds(round) > 1 ? VM_SCRUB_DISK : VM_SCRUB_RANGES,
-        .accept_damage = round->question.accept_damage,
-        .done = on_repaired,
-        .context = round};
+    struct vm_scrub_request request = {.vm = round->vm,
+                                       .scope = damaged_rounds(round) > 1 ? VM_SCRUB_DISK
+                                                                          : VM_SCRUB_RANGES,
+                                       .accept_damage = round->question.accept_damage,
+                                       .done = on_repaired,
+                                       .context = round};
     (void)ppn_text_copy(round->table, sizeof(round->table), checksums_path ? checksums_path : "");
 
     if (damaged_rounds(round) == 0)

@@ -290,7 +290,8 @@ static bool take_known_password(struct node_repository_change *change)
 static void need_password(struct node_repository_change *change)
 {
     const char *location = change->repo.location.text, *node = change->backups->flows->pool->name;
-    struct ppn_advice advice = {.cause = PPN_CAUSE_PASSWORD_NEEDED, .next = PPN_STEP(GIVE_PASSWORD)};
+    struct ppn_advice advice = {.cause = PPN_CAUSE_PASSWORD_NEEDED,
+                                .next = PPN_STEP(GIVE_PASSWORD)};
     struct ppn_failure failure;
 
     if (change->boxes != NULL) {
@@ -344,7 +345,8 @@ static void on_boxes(void *context, const struct node_restic_result *result,
 /* A recovery phrase that is held here opens the password in the destination's escrow (escrow.h). */
 static void try_phrase(struct node_repository_change *change)
 {
-    struct node_restic_request request = {.repo = &change->repo, .context = change, .done = on_boxes};
+    struct node_restic_request request = {
+        .repo = &change->repo, .context = change, .done = on_boxes};
     if (change->boxes != NULL || !node_phrase_held(change->backups)) {
         try_next_box(change);
         return;

@@ -184,10 +184,12 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
         return 0;
 
     struct ppn_failure unused;
-    unsigned current = node_check_features(pool, node, PPN_FEATURE_RECOVERY, &unused) == PPN_OK ? 2 : 0;
+    unsigned current =
+        node_check_features(pool, node, PPN_FEATURE_RECOVERY, &unused) == PPN_OK ? 2 : 0;
     if (node_repository_check_runner(pool, &restore->repo, node, NULL) == PPN_OK)
         return current + 2;
-    return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK ? current + 1 : 0;
+    return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK ? current + 1
+                                                                                    : 0;
 }
 
 /* A request is forwarded only once. If no machine seems to fit, it goes to the closest fit, which

@@ -83,9 +83,9 @@ struct ppn_protection_status {
     enum ppn_cause sync_cause; /* why it is not in step: a PPN_CAUSE_SYNC_*, or none */
     uint32_t sync_flush_us;    /* this and the next are from the last probe, or 0 */
     uint64_t sync_bytes_per_s;
-    bool sync_witnessed; /* a lease in force names the write log */
-    bool sync_overdue;   /* it has run for PPN_SYNC_OVERDUE_S without being in step */
-    bool taken_in_step;  /* the takeover that brought it here lost nothing */
+    bool sync_witnessed;            /* a lease in force names the write log */
+    bool sync_overdue;              /* it has run for PPN_SYNC_OVERDUE_S without being in step */
+    bool taken_in_step;             /* the takeover that brought it here lost nothing */
     enum ppn_divergence divergence; /* unlike the other fields, this one is stored */
 };
 

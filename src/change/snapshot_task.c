@@ -343,9 +343,13 @@ static void fetch_point(void *context)
         .context = work,
         .progress = on_fetch_progress,
         .done = on_point_fetched};
-    if (ppn_unhex(ppn_json_text(state, "holder"), config.holder.bytes, PPN_ID_SIZE) != PPN_OK)
+    if (ppn_unhex(ppn_json_text(state, "holder"), config.holder.bytes, PPN_ID_SIZE) != PPN_OK) {
         fail(work, &PPN_FAILURE(PPN_ERROR_CORRUPT, "the stored task is damaged"));
-    else if ((work->point_fetch = node_recovery_fetch_begin(&config)) == NULL)
+        return;
+    }
+
+    work->point_fetch = node_recovery_fetch_begin(&config);
+    if (!work->point_fetch)
         fail(work, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
 }
 

@@ -6,19 +6,18 @@
 /* Each command is defined beside its code. */
 extern const struct cli_command cli_admin, cli_admins, cli_admit, cli_alerts, cli_authority,
     cli_backup, cli_backups, cli_change, cli_clone, cli_console, cli_copies, cli_cordon, cli_cp,
-    cli_recovery_points,
-    cli_decrypt, cli_deny, cli_device, cli_devices, cli_doctor, cli_drain, cli_eject, cli_encrypt,
-    cli_encryption, cli_enroll, cli_events, cli_exec, cli_explain, cli_export, cli_files,
-    cli_history, cli_https, cli_image, cli_import, cli_invite, cli_invites, cli_joins, cli_journal,
-    cli_key, cli_keyboard, cli_kill, cli_label, cli_leave, cli_log, cli_logs, cli_ls, cli_metrics,
-    cli_move, cli_nodes, cli_notes, cli_password, cli_people, cli_person, cli_policy, cli_protect,
-    cli_prove, cli_scrub, cli_ps, cli_publish_command, cli_put_back, cli_reboot, cli_rekey, cli_rename,
-    cli_resize, cli_restart, cli_restore, cli_revert, cli_revoke, cli_rights, cli_rm, cli_run,
-    cli_seal, cli_sealing, cli_set, cli_setup, cli_shell, cli_show, cli_sign, cli_snapshot,
-    cli_snapshots, cli_ssh, cli_ssh_config, cli_start, cli_state_key, cli_stick, cli_stop,
-    cli_takeover, cli_tasks, cli_thaw, cli_time_zone, cli_top, cli_trash, cli_type, cli_uncordon,
-    cli_unlock, cli_unpublish, cli_up, cli_update, cli_upgrade, cli_usb, cli_vms_off, cli_vpn,
-    cli_wake, cli_web, cli_what_if, cli_why;
+    cli_recovery_points, cli_decrypt, cli_deny, cli_device, cli_devices, cli_doctor, cli_drain,
+    cli_eject, cli_encrypt, cli_encryption, cli_enroll, cli_events, cli_exec, cli_explain,
+    cli_export, cli_files, cli_history, cli_https, cli_image, cli_import, cli_invite, cli_invites,
+    cli_joins, cli_journal, cli_key, cli_keyboard, cli_kill, cli_label, cli_leave, cli_log,
+    cli_logs, cli_ls, cli_metrics, cli_move, cli_nodes, cli_notes, cli_password, cli_people,
+    cli_person, cli_policy, cli_protect, cli_prove, cli_scrub, cli_ps, cli_publish_command,
+    cli_put_back, cli_reboot, cli_rekey, cli_rename, cli_resize, cli_restart, cli_restore,
+    cli_revert, cli_revoke, cli_rights, cli_rm, cli_run, cli_seal, cli_sealing, cli_set, cli_setup,
+    cli_shell, cli_show, cli_sign, cli_snapshot, cli_snapshots, cli_ssh, cli_ssh_config, cli_start,
+    cli_state_key, cli_stick, cli_stop, cli_takeover, cli_tasks, cli_thaw, cli_time_zone, cli_top,
+    cli_trash, cli_type, cli_uncordon, cli_unlock, cli_unpublish, cli_up, cli_update, cli_upgrade,
+    cli_usb, cli_vms_off, cli_vpn, cli_wake, cli_web, cli_what_if, cli_why;
 extern const struct cli_command cli_attach, cli_detach, cli_usb_devices;
 extern const struct cli_command cli_app, cli_folder, cli_folders, cli_logins;
 
@@ -49,8 +48,8 @@ const struct cli_section cli_sections[] = {
     {"Manage images, clones and exports", CLI_RARE,
      COMMANDS(&cli_image, &cli_explain, &cli_clone, &cli_export, &cli_import)},
     {"Manage backups, snapshots and replicas", CLI_RARE,
-     COMMANDS(&cli_backups, &cli_files, &cli_put_back, &cli_prove, &cli_scrub, &cli_usb, &cli_snapshots,
-              &cli_protect, &cli_copies, &cli_recovery_points, &cli_thaw)},
+     COMMANDS(&cli_backups, &cli_files, &cli_put_back, &cli_prove, &cli_scrub, &cli_usb,
+              &cli_snapshots, &cli_protect, &cli_copies, &cli_recovery_points, &cli_thaw)},
     {"Manage encryption", CLI_RARE,
      COMMANDS(&cli_encrypt, &cli_decrypt, &cli_unlock, &cli_sealing, &cli_state_key)},
     {"Manage people and access", CLI_RARE,

@@ -65,7 +65,8 @@ struct node_exports *node_clones_exports(struct node_clones *clones);
 void node_clone_describe(enum node_clone_kind kind, const struct node_clone_order *order,
                          struct node_task_request *request);
 /* Whether a restore that runs here will give this hardware id to its VM. */
-bool node_clones_reserve(const struct node_clones *clones, const struct ppn_request_id *hardware_id);
+bool node_clones_reserve(const struct node_clones *clones,
+                         const struct ppn_request_id *hardware_id);
 /* Whether this member has a clone task running here, or an export that waits to be downloaded. */
 bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member);
 /* The spool of this task's files, or NULL. *soon is set if the task is about to open one. */

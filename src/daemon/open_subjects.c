@@ -236,11 +236,10 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_zone,      open_growth,  open_replicas,   open_moves_and_clones,
-    open_takeovers, open_backups, open_state_keys, open_upgrade,
-    open_alerts,    open_metrics, open_people,     open_https,
-    open_vpn,       open_devices, open_updates,    open_usb_devices,
-    open_scrubs,    NULL,
+    open_zone,        open_growth,     open_replicas, open_moves_and_clones, open_takeovers,
+    open_backups,     open_state_keys, open_upgrade,  open_alerts,           open_metrics,
+    open_people,      open_https,      open_vpn,      open_devices,          open_updates,
+    open_usb_devices, open_scrubs,     NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)

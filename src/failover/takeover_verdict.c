@@ -47,8 +47,9 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
     int64_t point_age_ms = os_clock_wall().unix_ms - vm_replica_status(files).origin.data_unix_ms;
     int64_t age_ms = without_log && point_age_ms > replica->age_ms ? point_age_ms : replica->age_ms;
     struct ppn_vm_info listed;
-    bool unflushed = node_directory_listed(flows->directory, &replica->source, &replica->vm, &listed) &&
-                     ppn_sync_misses_files(&listed);
+    bool unflushed =
+        node_directory_listed(flows->directory, &replica->source, &replica->vm, &listed) &&
+        ppn_sync_misses_files(&listed);
     age_ms += unflushed ? WRITEBACK_MS : 0;
     return (struct node_takeover_verdict){
         .lease = log.pending
@@ -123,9 +124,8 @@ json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdi
                                                  "certain_unix_ms",
                                                  (json_int_t)verdict->certain_unix_ms));
     if (verdict->sync)
-        (void)json_object_update_new(json,
-                                     json_pack("{ss so}", "verdict", words->code, "note",
-                                               note_json(words->doubt, verdict)));
+        (void)json_object_update_new(json, json_pack("{ss so}", "verdict", words->code, "note",
+                                                     note_json(words->doubt, verdict)));
     return json;
 }
 

@@ -239,18 +239,17 @@ void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last
 {
     static node_move_stage *const one[] = {hang_up,    fetch_image, name_image, borrow_replica,
                                            pull_layer, take_layer,  NULL};
-    static node_move_stage *const all[] = {hang_up,        fetch_image, name_image,
-                                           borrow_replica, pull_layer,  take_layer,
-                                           pull_pack,      unpack,      keep_recovery_points,
-                                           NULL};
+    static node_move_stage *const all[] = {
+        hang_up,    fetch_image, name_image, borrow_replica,       pull_layer,
+        take_layer, pull_pack,   unpack,     keep_recovery_points, NULL};
     begin(pull, layer, last ? all : one);
 }
 
 void node_move_pull_listen(struct node_move_pull *pull, uint32_t layer)
 {
-    static node_move_stage *const stages[] = {
-        hang_up,        await_key,  check_source, pull_pack, unpack, keep_recovery_points,
-        expect_tunnels, start_qemu, NULL};
+    static node_move_stage *const stages[] = {hang_up,        await_key,  check_source,
+                                              pull_pack,      unpack,     keep_recovery_points,
+                                              expect_tunnels, start_qemu, NULL};
     begin(pull, layer, stages);
 }
 

@@ -139,7 +139,8 @@ static void read_phrase(const struct node_flows *flows, struct problem_pool *fac
 {
     struct restic_repository repo;
     for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);) {
-        enum node_escrow_state state = node_escrow_state(flows->backups, &repo, &facts->phrase.cause);
+        enum node_escrow_state state =
+            node_escrow_state(flows->backups, &repo, &facts->phrase.cause);
         if (state == NODE_ESCROW_NEEDED)
             facts->phrase.enter_on = flows->pool->name;
 

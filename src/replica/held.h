@@ -19,7 +19,7 @@ struct node_held {
     struct node_held *next;
     struct ppn_request_id vm;
     struct replica_holder core;
-    bool gone; /* the files are deleted, so holdings.c frees this */
+    bool gone;                       /* the files are deleted, so holdings.c frees this */
     char damage[PPN_REASON_MAX + 1]; /* kept for the history until it is repaired */
 
     /* From the last ASK that was admitted, or else from the files. */

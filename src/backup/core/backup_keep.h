@@ -92,7 +92,7 @@ struct backup_item {
     bool doubted;   /* out: its date may be wrong */
     bool recent;    /* out: it is kept only because it is recent */
     bool forget;    /* out */
-    bool damaged;   /* it displaces no intact backup: all that would be kept without it are pinned */
+    bool damaged; /* it displaces no intact backup: all that would be kept without it are pinned */
 };
 
 /* Sorts the items, oldest first, and sets `forget`. Returns how many have it. */

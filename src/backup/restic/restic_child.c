@@ -368,8 +368,8 @@ enum ppn_error restic_child_transfer(struct restic_job *job, const struct restic
     struct environment environment = {0};
     char option[VARIABLE_MAX], ssh[2 * VARIABLE_MAX];
     const char *const sftp[] = {"sftp", "-b", "-", "-D", ssh, NULL};
-    const char *rclone[2 * OPTIONS_MAX] = {"rclone", "--quiet", "--retries=1", "--log-format=",
-                                           "--use-server-modtime"};
+    const char *rclone[2 * OPTIONS_MAX] = {"rclone", "--quiet", "--retries=1",
+                                           "--log-format=", "--use-server-modtime"};
     bool is_sftp = job->repo.location.kind == RESTIC_SFTP;
     char *script = sftp_script(job->repo.location.path, transfer->sftp);
     if (script == NULL)
@@ -388,15 +388,18 @@ enum ppn_error restic_child_transfer(struct restic_job *job, const struct restic
     if (job->repo.location.kind == RESTIC_S3)
         describe_bucket(&job->repo, &environment);
 
-    struct os_child_config child = {.argv = is_sftp ? sftp : rclone,
-                                    .environment = environment.list,
-                                    .directory = ".",
-                                    .input = input_string(is_sftp ? script : ""),
-                                    .output_max = OUTPUT_MAX,
-                                    .fds = {{job->work, FD_WORK}, {transfer->output, STDOUT_FILENO}},
-                                    .fd_count = is_sftp ? 0 : transfer->output > 0 ? 2 : 1,
-                                    .ends_with_us = true,
-                                    .timeout = ppn_seconds(LONG_S)};
+    struct os_child_config child = {
+        .argv = is_sftp ? sftp : rclone,
+        .environment = environment.list,
+        .directory = ".",
+        .input = input_string(is_sftp ? script : ""),
+        .output_max = OUTPUT_MAX,
+        .fds = {{job->work, FD_WORK}, {transfer->output, STDOUT_FILENO}},
+        .fd_count = is_sftp                ? 0
+                    : transfer->output > 0 ? 2
+                                           : 1,
+        .ends_with_us = true,
+        .timeout = ppn_seconds(LONG_S)};
     enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
     free(script);
     if (error == PPN_OK)

@@ -49,10 +49,11 @@ static enum ppn_error damaged(struct restic_job *job, const char *why)
     if (has_rest)
         advice.other = PPN_NEXT(RESTORE_READABLE).next;
     return ppn_fail_with(&job->failure, PPN_ERROR_CORRUPT, advice,
-                         has_rest ? "the backup %.8s in %.60s is damaged: %.60s. Find an intact one "
-                                    "with {next}, or use {other}"
-                                  : "the backup %.8s in %.60s is damaged: %.90s. Find an intact one "
-                                    "with {next}",
+                         has_rest
+                             ? "the backup %.8s in %.60s is damaged: %.60s. Find an intact one "
+                               "with {next}, or use {other}"
+                             : "the backup %.8s in %.60s is damaged: %.90s. Find an intact one "
+                               "with {next}",
                          restic_job_text(job, "snapshot"), job->repo.location.text, why);
 }
 

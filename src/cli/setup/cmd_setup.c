@@ -29,7 +29,7 @@
 /* Everything is checked before anything changes. Then come the settings, in one atomic step, and
  * the service. Each step may be repeated, so the same command finishes an interrupted one. */
 
-#define FOUNDED SETUP_CONFIG ".founded"
+#define FOUNDED       SETUP_CONFIG ".founded"
 #define RECOVERY_PAIR "recovery-key="
 
 enum { LOCK_WAIT_MS = 180000 };

@@ -217,9 +217,11 @@ static void claim(struct lease_voter *voter, struct ppn_instant now, struct leas
 
 static void check(struct lease_voter *voter, struct ppn_instant now, struct lease_updates *updates)
 {
-    const struct lease_message question = {
-        .kind = LEASE_CHECK, .lease = voter->row.lease, .run = voter->ticket, .asked = now,
-        .willing = voter->pinning};
+    const struct lease_message question = {.kind = LEASE_CHECK,
+                                           .lease = voter->row.lease,
+                                           .run = voter->ticket,
+                                           .asked = now,
+                                           .willing = voter->pinning};
     if (question.lease.write_log == 0 || !ppn_due(voter->check_at, now))
         return;
     voter->check_at = ppn_after(now, ppn_ms(LEASE_CLAIM_MS / 2));

@@ -39,8 +39,8 @@ enum alert_kind {
     ALERT_FEED, /* this and the next are about the pool */
     ALERT_RELEASE,
     ALERT_DIVERGED,
-    ALERT_IMAGE, /* about a node, like ALERT_AWAY */
-    ALERT_DAMAGE, /* to a VM's disk */
+    ALERT_IMAGE,       /* about a node, like ALERT_AWAY */
+    ALERT_DAMAGE,      /* to a VM's disk */
     ALERT_DESTINATION, /* about the pool: a backup destination is damaged, or cannot be verified */
     ALERT_KINDS
 };

@@ -91,7 +91,8 @@ static enum ppn_error read_next(struct send *send, uint64_t first, uint64_t most
             return PPN_OK;
         size_t length = transfer_chunk_length(send->head.file_bytes, index);
         send->read_offset = index * TRANSFER_CHUNK_SIZE;
-        send->read_failed = os_sparse_read(send->file, send->read_offset, send->chunk.bytes, length);
+        send->read_failed =
+            os_sparse_read(send->file, send->read_offset, send->chunk.bytes, length);
         if (send->read_failed)
             return send->unreadable != NULL ? PPN_ERROR_IO : refuse(send, PPN_ERROR_IO);
         transfer_chunk_pack(&send->chunk, length);

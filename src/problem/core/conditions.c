@@ -142,7 +142,8 @@ static bool is_superseded(const struct problem_list *list, const struct problem 
         return false;
 
     for (const struct problem *other = list->items; other < list->items + list->count; other++)
-        if ((other->level > problem->level || (other->level == problem->level && other < problem)) &&
+        if ((other->level > problem->level ||
+             (other->level == problem->level && other < problem)) &&
             key_of(other, &other_key) && memcmp(&other_key, key, sizeof(*key)) == 0)
             return true;
     return false;

@@ -27,7 +27,8 @@ struct files {
 static void name_files(const struct vm_script *script, struct files *files)
 {
     const char *folder = script->directory;
-    (void)snprintf(files->overlay, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/" VM_FETCHED_CHANGES, folder);
+    (void)snprintf(files->overlay, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/" VM_FETCHED_CHANGES,
+                   folder);
     (void)snprintf(files->fetched, OS_PATH_MAX, "%s/" VM_FETCHED_FOLDER "/disk.qcow2", folder);
     (void)snprintf(files->disk, OS_PATH_MAX, "%s/disk.qcow2", folder);
 }
@@ -98,8 +99,8 @@ void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold, ui
     struct os_child_config child = {.input = ppn_slice(&request, sizeof(request))};
 
     /* In the order of their descriptors, from SECTORS_FD_OUTPUT on. */
-    const char *paths[] = {files.overlay, files.fetched, files.disk,
-                           layers.layers[IMAGE].path, NULL};
+    const char *paths[] = {files.overlay, files.fetched, files.disk, layers.layers[IMAGE].path,
+                           NULL};
     (void)!os_file_remove(files.overlay, NULL); /* else the open fails */
     for (int i = 0; paths[i] != NULL && !failure.code; i++) {
         int flags = i == 0 ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY | O_NONBLOCK;

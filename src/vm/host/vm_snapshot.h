@@ -20,7 +20,7 @@ struct vm_snapshot_request {
     struct ppn_request_id id;         /* of the task; also of the snapshot that it makes */
     const char *name;                 /* TAKE, REMOVE, REVERT (NULL: a restore); copied */
     struct ppn_duration stop_timeout; /* REVERT: as for vm_hold_stop */
-    bool has_changes;                 /* a restore that has fetched VM_FETCHED_CHANGES, not a disk */
+    bool has_changes; /* a restore that has fetched VM_FETCHED_CHANGES, not a disk */
     /* May be NULL. A step is reached, and the next begins when this returns. */
     void (*on_step)(void *context, const char *step);
     vm_snapshot_done_fn *done; /* once, from the loop; the operation is freed then */

@@ -609,7 +609,8 @@ enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_
 
 bool vm_increment_is_visited(const struct vm_host *host, const struct ppn_request_id *vm)
 {
-    const struct vm_increment_round *scrub = find_consumer(host->increments, vm, VM_INCREMENT_SCRUB);
+    const struct vm_increment_round *scrub =
+        find_consumer(host->increments, vm, VM_INCREMENT_SCRUB);
     return scrub && job_for(scrub);
 }
 

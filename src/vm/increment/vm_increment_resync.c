@@ -206,8 +206,15 @@ static void open_table_to_fill(struct vm_script *script)
 
 void vm_session_compare(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        open_table_to_fill, record, flush, run_checksums, load_list, vm_session_open_marks,
-        mark_next, vm_block_query_nodes, merge_marks, NULL};
+    static vm_script_step *const steps[] = {open_table_to_fill,
+                                            record,
+                                            flush,
+                                            run_checksums,
+                                            load_list,
+                                            vm_session_open_marks,
+                                            mark_next,
+                                            vm_block_query_nodes,
+                                            merge_marks,
+                                            NULL};
     vm_script_call(script, steps);
 }

@@ -306,7 +306,8 @@ struct vm_replica_scrub vm_replica_scrub(struct vm_replica *replica, int64_t age
         replica->scrub_wanted = true;
         begin(replica, vm_replica_maintaining);
     }
-    return (struct vm_replica_scrub){finished, damaged, now_ms - replica->damaged_unix_ms <= age_ms};
+    return (struct vm_replica_scrub){finished, damaged,
+                                     now_ms - replica->damaged_unix_ms <= age_ms};
 }
 
 bool vm_replica_is_settled(const struct vm_replica *replica)

@@ -10,10 +10,7 @@
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/scrub/core/scrub_schedule.h"
 
-enum {
-    CHECK_LASTS_S = 60,
-    JOURNAL_SLACK_BYTES = 4 * 1024 * 1024
-};
+enum { CHECK_LASTS_S = 60, JOURNAL_SLACK_BYTES = 4 * 1024 * 1024 };
 
 /* The order does not matter, so that a clock that was set back also counts. */
 static bool is_apart(int64_t a_ms, int64_t b_ms, int64_t seconds)
@@ -282,9 +279,12 @@ static void save_time(struct vm_script *script)
     vm_replica_step_save(script);
 }
 
-vm_script_step *const vm_replica_maintaining[] = {
-    vm_replica_step_look, retry_journal, vm_replica_step_expire_recovery_points, scrub, save_time,
-    NULL};
+vm_script_step *const vm_replica_maintaining[] = {vm_replica_step_look,
+                                                  retry_journal,
+                                                  vm_replica_step_expire_recovery_points,
+                                                  scrub,
+                                                  save_time,
+                                                  NULL};
 
 /* ---- for a resync ---- */
 

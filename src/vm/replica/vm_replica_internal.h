@@ -16,9 +16,9 @@ struct vm_replica_request {
     struct vm_promotion promotion;
     struct vm_replica_snapshot_update update;
     struct ppn_request_id recovery_point; /* that it creates or removes */
-    bool from_log;    /* it replays the write log */
-    bool urgent;      /* it interrupts a scrub */
-    vm_done_fn *done; /* NULL: the caller has gone */
+    bool from_log;                        /* it replays the write log */
+    bool urgent;                          /* it interrupts a scrub */
+    vm_done_fn *done;                     /* NULL: the caller has gone */
     void *context;
 };
 
@@ -64,12 +64,12 @@ struct vm_replica {
     uint64_t used_bytes, journal_bytes, free_bytes; /* as vm_replica_work_look last saw them */
     struct vm_snapshot_ids snapshots;               /* likewise */
     bool shared, is_vm;
-    bool suspect;      /* a scrub is due at once, even if the replica is damaged */
-    bool scrub_wanted; /* its source has asked for one more slice */
+    bool suspect;            /* a scrub is due at once, even if the replica is damaged */
+    bool scrub_wanted;       /* its source has asked for one more slice */
     int64_t damaged_unix_ms; /* when this daemon last found damage */
-    bool offered;      /* it is damaged, and the table says what the disk holds */
-    bool told_damaged; /* whether it was damaged at the last call of the hook `changed` */
-    bool placing;      /* a callback from the arrival is pending */
+    bool offered;            /* it is damaged, and the table says what the disk holds */
+    bool told_damaged;       /* whether it was damaged at the last call of the hook `changed` */
+    bool placing;            /* a callback from the arrival is pending */
     struct ppn_instant checked_until, retry_at;
     char holdup[PPN_FAILURE_TEXT_MAX]; /* why the journal is not finished */
     struct vm_replica_log_state log;

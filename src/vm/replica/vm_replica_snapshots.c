@@ -289,8 +289,8 @@ void vm_replica_step_open_snapshot_journal(struct vm_script *script)
 static void change(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        apply_slice, vm_replica_step_info, write_list, vm_replica_step_look,
-        choose_next, trust_table, vm_replica_step_prune, NULL};
+        apply_slice, vm_replica_step_info,  write_list, vm_replica_step_look, choose_next,
+        trust_table, vm_replica_step_prune, NULL};
     vm_script_attempt(script, steps);
 }
 

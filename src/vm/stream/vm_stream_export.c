@@ -320,8 +320,8 @@ static struct nbd_handle *connect_to(const char *name, int fd, const char *conte
 {
     struct nbd_handle *nbd = nbd_create();
     if (nbd && nbd_set_export_name(nbd, name) == 0 && nbd_set_pread_initialize(nbd, false) == 0 &&
-        nbd_add_meta_context(nbd, context) == 0 &&
-        nbd_add_meta_context(nbd, other) == 0 && nbd_connect_socket(nbd, fd) == 0)
+        nbd_add_meta_context(nbd, context) == 0 && nbd_add_meta_context(nbd, other) == 0 &&
+        nbd_connect_socket(nbd, fd) == 0)
         return nbd;
     return NULL;
 }

@@ -35,10 +35,10 @@ struct vm_stream_source {
 };
 
 struct vm_stream_result {
-    uint64_t filled_bytes;              /* where the stream ended; 0: at the end of the disk */
-    uint64_t data_bytes;                /* what it carried, before compression */
-    uint64_t total_bytes;               /* as in struct vm_stream_header */
-    struct vm_stream_progress progress; /* of the receiver's file */
+    uint64_t filled_bytes;                  /* where the stream ended; 0: at the end of the disk */
+    uint64_t data_bytes;                    /* what it carried, before compression */
+    uint64_t total_bytes;                   /* as in struct vm_stream_header */
+    struct vm_stream_progress progress;     /* of the receiver's file */
     uint64_t damaged_offset, damaged_bytes; /* with CORRUPT; 0 bytes: the place is unknown */
     uint64_t table_failed;
 };

@@ -79,7 +79,8 @@ static enum alert_verdict judge(const char *quoted, json_t **report)
     "'nvme_smart_health_information_log':{'critical_warning':" warning "}}"
 
 #define MEDIA_ERRORS(count)                                                                        \
-    "{'smart_status':{'passed':true},'nvme_smart_health_information_log':{'media_errors':" count "}}"
+    "{'smart_status':{'passed':true},'nvme_smart_health_information_log':{'media_errors':" count   \
+    "}}"
 
 Test(smart, media_errors_count_although_the_disk_passes_its_own_assessment)
 {
