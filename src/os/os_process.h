@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Settings that a process applies to itself at its start. */
+/* Settings that a process applies to itself at its start, and everything that changes its user. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,3 +43,7 @@ void os_process_program(const char *name, char path[static OS_PROGRAM_MAX]);
  * build folder it lies beside the programs. "": this program's own path is unknown or too long. */
 void os_process_helper(const char *name, const char *folder, char path[static OS_PROGRAM_MAX]);
 bool os_process_is_root(void);
+
+/* The bytes that a process has read from and written to storage, or 0 if they are unknown. This
+ * leaves out what the page cache serves. Root may ask about any unprivileged process. */
+uint64_t os_process_io_bytes(pid_t pid);

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
-#include "os/os_process_io.h"
+#include "os/os_process.h"
 #include "vm/scrub/vm_scrub_job.h"
 
 /* The kernel's counters leave out what the page cache serves, which a scrub does not slow. */
