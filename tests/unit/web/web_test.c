@@ -254,7 +254,8 @@ Test(gate, a_person_needs_no_passkey_for_a_row_that_is_also_the_owners)
 Test(route, only_these_changes_need_no_passkey)
 {
     static const char expected[] =
-        "backups proofs vms/*/stop vms/*/start vms/*/restart vms/*/snapshots vms/*/encrypt "
+        "backups backup-places/*/verify "
+        "proofs vms/*/stop vms/*/start vms/*/restart vms/*/snapshots vms/*/encrypt "
         "vms/*/notes nodes/*/notes vms/*/keyboard nodes/*/cordon nodes/*/uncordon vms images/* "
         "images/*/fetch passkey passkey passkey/nonces passkey/approvals vpn/on nodes/*/takeover "
         "https/on alerts/*/test vms/*/move vms/*/copy upgrade/release ";
