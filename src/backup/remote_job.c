@@ -209,7 +209,7 @@ static bool choose_verb(struct node_remote_job *remote)
     remote->may_dump = false;
     remote->dump = (profile.features & PPN_FEATURE_BACKUP_STREAMS) != 0 &&
                    json_object_set_new(remote->body, "verb", json_string("dump")) == 0;
-    remote->resumable = (profile.features & PPN_FEATURE_BACKUP_VERIFICATION) != 0 &&
+    remote->resumable = (profile.features & PPN_FEATURE_RESUMABLE_RESTORES) != 0 &&
                         ppn_json_put(remote->body, "resumable", json_true());
     return true;
 }

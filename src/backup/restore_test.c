@@ -541,7 +541,7 @@ static bool gets_key(const struct node_flows *flows, const struct ppn_node_id *i
 static uint64_t space_needed(const struct placement_node *node, uint64_t disk_bytes)
 {
     bool uses_overlay =
-        node->profile != NULL && (node->profile->features & PPN_FEATURE_BACKUP_VERIFICATION) != 0;
+        node->profile != NULL && (node->profile->features & PPN_FEATURE_TEST_OVERLAYS) != 0;
     return uses_overlay ? vm_test_boot_space(disk_bytes) : disk_bytes;
 }
 

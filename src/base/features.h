@@ -56,6 +56,12 @@
 #define PPN_FEATURE_RECOVERY            PPN_FEATURE(41) /* it keeps a hardware id, and lets the phrase open backups */
 #define PPN_FEATURE_RECOVERY_POINTS     PPN_FEATURE(42) /* it keeps and restores earlier states of replicas */
 #define PPN_FEATURE_SCRUB               PPN_FEATURE(43) /* it scrubs disks, and serves blocks of replicas for repairs */
+
+/* Features that first ship in the same release may share a bit. Never add an alias of a bit that has
+ * been released, because the nodes of that release would claim the new feature. */
+#define PPN_FEATURE_RESUMABLE_RESTORES  PPN_FEATURE_BACKUP_VERIFICATION /* it sends a backup from any piece */
+#define PPN_FEATURE_TEST_OVERLAYS       PPN_FEATURE_BACKUP_VERIFICATION /* its restore tests boot from an overlay */
+#define PPN_FEATURE_VPN_RELAY           PPN_FEATURE_SCRUB               /* it relays the VPN, or serves it through a relay */
 /* clang-format on */
 
 #define PPN_FEATURES_ALL (PPN_FEATURE(44) - 1)

@@ -160,7 +160,7 @@ static void on_timer(void *context)
     struct os_child *child = context;
     switch (child->phase) {
     case PHASE_RUN:
-        if (child->stall.window.ns > 0 && !os_stall_check(&child->stall)) {
+        if (child->stall.window.ns > 0 && !os_stall_detected(&child->stall)) {
             os_timer_after(&child->timer, child->stall.window);
             break;
         }

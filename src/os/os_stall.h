@@ -28,4 +28,4 @@ struct os_stall {
 /* Begins the first window of a process that has been running for some time. */
 void os_stall_begin(struct os_stall *stall);
 /* Ends a window and begins the next. Returns true if the process was too slow, or is gone. */
-bool os_stall_check(struct os_stall *stall);
+bool os_stall_detected(struct os_stall *stall);

@@ -8,10 +8,9 @@
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 
-/* Relaying the VPN was released together with scrubs, and shares their feature bit. */
 static bool supports_relaying(const struct ppn_profile *profile)
 {
-    return (profile->features & PPN_FEATURE_SCRUB) != 0;
+    return (profile->features & PPN_FEATURE_VPN_RELAY) != 0;
 }
 
 static bool is_in_office(const struct node_pool *pool, const struct vpn_config *config,

@@ -40,7 +40,7 @@ static bool keeps_waiting(struct vm_qmp_call *call)
     if (!call->qmp || call->stall.window.ns == 0)
         return false;
     if (call->stall.pid != 0)
-        return !os_stall_check(&call->stall);
+        return !os_stall_detected(&call->stall);
 
     call->stall.pid = call->qmp->pid;
     os_stall_begin(&call->stall);
