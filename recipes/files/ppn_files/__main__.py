@@ -12,7 +12,7 @@ from . import common, convert, folders, people, recycle, store, versions, volume
 from .common import Command, Json, Refused, Request
 from .incoming import jobs, restore
 
-# Each may have status(), a cheap problems(), ACTIONS and COMMANDS.
+# Each may have status(), a cheap problems(), a repeatable migrate() for the end of each setup, ACTIONS and COMMANDS.
 MODULES = [volume, convert, folders, people, versions, recycle, jobs, restore]
 ACTIONS_OF_PEOPLE = {"password-reset"}
 FAILURES = (Refused, OSError, subprocess.SubprocessError)
@@ -44,6 +44,8 @@ def setup(_: list[str]) -> None:
                    common.ACCOUNT)
     convert.setup()
     folders.setup()
+    for migrate in offered("migrate"):
+        migrate()
 
 
 def problems() -> list[Json]:

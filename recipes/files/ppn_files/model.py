@@ -16,6 +16,7 @@ from .common import Refused
 OWNER = "-"  # the id of the owner's login
 RIGHTS = ("none", "read", "write")  # each includes those before it
 HOMES = "homes"
+FULL, LOCKED = "full", "locked"  # quota.py explains them
 MAX_FOLDERS = 500
 MAX_NAME_LENGTH = 80  # Windows' limit for a share
 MAX_NAME_BYTES = 200  # leaves room for a number in the directory's name
@@ -33,6 +34,8 @@ class Login:
     user: str
     password: str  # the last one that was given out; she may have changed it since
     pending: bool = True  # Samba has yet to get that password
+    suspended: bool = False  # The login keeps its password and permissions, but cannot connect.
+    scans_to: str = ""  # For a scanner, the directory of the only folder that it can open.
 
 
 @dataclasses.dataclass
@@ -45,6 +48,8 @@ class Folder:
     rights: dict[str, str] = dataclasses.field(default_factory=dict)
     person: str = ""  # whose own folder it is
     removed: int = 0  # Unix time
+    quota: int = 0  # in bytes, or 0 for none
+    restriction: str = ""  # FULL or LOCKED while the folder is over its quota
 
     def right_of(self, person: str) -> str:
         """Return what this person, or OWNER, may do here."""
@@ -66,6 +71,32 @@ class Config:
     deleted: list[str] = dataclasses.field(default_factory=list)  # directories that versions and backups may still have
     password_setting: str = ""  # PASSWORD, as the last setup saw it
     full_control: bool = True
+    old_scanners: bool = False  # SMB1 and NTLMv1 are accepted
+    home_quota: int = 0  # for each personal folder that has no quota of its own
+
+    def access(self, folder: Folder, login_id: str) -> str:
+        """Return the permission that applies to a login. Both Samba and the status use it, so they always agree."""
+        login = self.logins[login_id]
+        if login.suspended or folder.removed:
+            return "none"
+        if login.scans_to:
+            return "write" if login.scans_to == folder.directory else "none"
+        return folder.right_of(login_id)
+
+    def people(self) -> list[str]:
+        """Return the ids of the logins that belong to people, which excludes the owner's and those of scanners."""
+        return [key for key, login in self.logins.items() if key != OWNER and not login.scans_to]
+
+    def login_named(self, user: str, field: str = "name") -> str:
+        """Return the id of the login with this user name."""
+        for key, login in self.logins.items():
+            if login.user == user.lower():
+                return key
+        raise Refused("not_found", f'There is no login "{user}". Choose one from the list of logins.', field)
+
+    def quota_of(self, folder: Folder) -> int:
+        """Return the quota that applies to a folder, or 0."""
+        return folder.quota or (self.home_quota if folder.person else 0)
 
     def shared(self) -> list[Folder]:
         """Return the folders that are not removed."""

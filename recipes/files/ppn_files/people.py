@@ -26,9 +26,9 @@ def match_homes(config: Config) -> None:
         if person not in config.logins and not home.removed:
             config.remove(home, now)
     reserved = [*RESERVED, *samba.local_shares()]
-    for person, login in config.logins.items():
-        if person != OWNER and (person not in homes or homes[person].removed):
-            name = free_name(login.user, reserved + [folder.name for folder in config.shared()])
+    for person in config.people():
+        if person not in homes or homes[person].removed:
+            name = free_name(config.logins[person].user, reserved + [folder.name for folder in config.shared()])
             home = homes.get(person) or config.add(name, person)
             home.name, home.removed = name, 0
 
@@ -38,7 +38,8 @@ def take_people(_: list[str]) -> None:
     names = dict(line.rstrip("\n").split("\t", 1) for line in sys.stdin if line.strip())
     with store.change() as config:
         taken = [account.pw_name for account in pwd.getpwall()] + [login.user for login in config.logins.values()]
-        config.logins = {person: login for person, login in config.logins.items() if person in (OWNER, *names)}
+        for person in set(config.people()) - names.keys():
+            del config.logins[person]
         for person, name in names.items():
             if person not in config.logins:
                 taken.append(user_name(name, taken))
@@ -53,7 +54,8 @@ def set_up_owner(config: Config) -> None:
         raise Refused("invalid", "PASSWORD must be one line of text. Set another one.")
     if password != config.password_setting:
         config.password_setting = password
-        config.logins[OWNER] = Login("owner", password)
+        owner = config.logins.setdefault(OWNER, Login("owner", password))
+        owner.password, owner.pending = password, True
 
 
 def set_up_check() -> None:
@@ -69,12 +71,11 @@ def reset_password(request: Request) -> Json:
     """Give a login a new password, and end its sessions."""
     user = request.text("name")
     with store.change() as config:
-        person = next((person for person, login in config.logins.items() if login.user == user.lower()), None)
-        if request.person and person != request.person:
+        own = config.logins.get(request.person)
+        if request.person and (own is None or own.user != user.lower()):
             raise Refused("denied", "You can only get a new password for your own login.", "name")
-        if person is None:
-            raise Refused("not_found", f'There is no login "{user}". Choose one from the list of logins.', "name")
-        config.logins[person] = Login(user.lower(), new_password())
+        login = config.logins[config.login_named(user)]
+        login.password, login.pending = new_password(), True
     return {"message": f"{user} has a new password. The old one no longer works."}
 
 
@@ -91,12 +92,24 @@ def problems() -> list[Json]:
                         "Give them access again under People. They will get new passwords."}]
 
 
+def entry(config: Config, login_id: str) -> Json:
+    """Describe a login, without its password."""
+    login = config.logins[login_id]
+    described: Json = {"kind": "login", "name": login.user, "actions": ["password-reset"], "facts": []}
+    if login.scans_to:
+        folder = next((each.name for each in config.shared() if each.directory == login.scans_to), "a removed folder")
+        described["facts"].append(common.fact("scans-to", "Scans to", "text", folder))
+        described["actions"].append("scanner-remove")
+    elif login_id != OWNER:
+        described["person"] = login_id
+    return described
+
+
 def status() -> Status:
-    """List the logins, without their passwords."""
+    """List the logins."""
+    config = store.read()
     return {
-        "entries": [{"kind": "login", "name": login.user, "actions": ["password-reset"],
-                     **({} if person == OWNER else {"person": person})}
-                    for person, login in store.read().logins.items()],
+        "entries": [entry(config, login_id) for login_id in config.logins],
         "actions": [{"name": "password-reset", "label": "New password", "kind": "login", "entry": True, "people": True,
                      "help": "Save open files first. Each device with this login will ask for the new password.",
                      "fields": []}],

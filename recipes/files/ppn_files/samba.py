@@ -12,12 +12,18 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .common import ACCOUNT, DATA, DIRECTORY_MODE, FILE_MODE, LOCKS, RECYCLE_BIN, VERSIONS, Json, run, write_file
+from .model import FULL, LOCKED
 
 CONF = Path("/etc/samba/folders.conf")
 LOCAL_CONF = Path("/etc/samba/local.conf")
 PASSWORDS = Path("/var/lib/samba/private/passdb.tdb")
 ACCOUNT_MARK = "PPN login"  # the comment of each Unix account that was made here
 EVERYONE_SID = "S-1-1-0"
+# The share permissions of a folder that is over its quota. The first is CHANGE without FILE_APPEND_DATA. Clients
+# request that right whenever they open a file for writing, but not to delete one, so people can still free up space.
+RESTRICTED = {FULL: "0x001301fb", LOCKED: "READ"}
+FREE_SPACE_PROGRAM = "/usr/local/lib/shared-folders/free-space"
+OLD_PROTOCOLS = "server min protocol = NT1\nntlm auth = ntlmv1-permitted\n"
 
 # On a reload, a share that is in use keeps each value that is not named again. So all shares name the same keys.
 # With POSIX locks, an open file with a locked range, as Office has, does not outlast a short loss of Wi-Fi.
@@ -49,14 +55,21 @@ recycle:exclude = {TEMPORARY} .DS_Store Thumbs.db
 def section(name: str, share: Json) -> str:
     """Return a share's part of smb.conf. Everyone includes the users that an administrator has added by hand."""
     users = share["users"]
-    assert users, "an empty list would admit everybody"
+    # An empty list would admit everybody, so it gets an account that has no password in Samba.
+    listed = " ".join(users) or "nobody"
+    # A client could otherwise reclaim an open file after a disconnection, and continue to write to it.
+    durable = share["permission"] not in RESTRICTED.values()
     return f"""
 [{name}]
 path = {DATA / share["directory"]}
-valid users = {" ".join(users) if share["everyone"] == "none" else ""}
+valid users = {listed if share["everyone"] == "none" else ""}
+invalid users = {" ".join(share["barred"])}
 read only = {"no" if share["everyone"] == "write" else "yes"}
 write list = {" ".join(user for user in users if users[user] == "write" != share["everyone"])}
 sync always = {"yes" if share.get("sync") else "no"}
+durable handles = {"yes" if durable else "no"}
+dfree command = {FREE_SPACE_PROGRAM if share["has_quota"] else ""}
+dfree cache time = {5 if share["has_quota"] else 0}
 {SHARE_SETTINGS}"""
 
 
@@ -69,10 +82,10 @@ def lease_setting() -> str:
     return f"{name} = no\n" if f"{name}=" in run("testparm", "--show-all-parameters") else ""
 
 
-def write_conf(shares: Json) -> None:
+def write_conf(shares: Json, old_protocols: bool) -> None:
     """Serve these shares. Open connections keep the rights that they have."""
     sections = "".join(section(name, share) for name, share in shares.items())
-    settings = lease_setting() + MODULE_SETTINGS
+    settings = lease_setting() + MODULE_SETTINGS + (OLD_PROTOCOLS if old_protocols else "")
     write_file(CONF, f"# Written anew at each change of the folders.\n[global]\n{settings}{sections}", 0o644)
     run("smbcontrol", "all", "reload-config", check=False)  # It fails if Samba does not run.
 
@@ -130,6 +143,12 @@ def set_password(user: str, password: str) -> None:
         run("useradd", "--no-user-group", "--gid", ACCOUNT, "--no-create-home", "--shell", "/usr/sbin/nologin",
             "--comment", ACCOUNT_MARK, user)
     run("smbpasswd", "-s", "-a", user, stdin=f"{password}\n{password}\n")
+
+
+def set_disabled(user: str, disabled: bool) -> None:
+    """Disable or enable a user's account. If it is in that state already, the password file is left untouched."""
+    if ("D" in run("pdbedit", "-w", "-u", user).split(":")[4]) != disabled:
+        run("smbpasswd", "-d" if disabled else "-e", user)
 
 
 def remove_user(user: str) -> None:

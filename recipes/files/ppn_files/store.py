@@ -15,7 +15,9 @@ from . import common, samba
 from .common import DATA, Json, Refused
 from .model import HOMES, OWNER, Config, Folder, Login, character_fault, name_key
 
-FORMAT = 1
+# Format 2 adds these keys. They are stored only when set, so 0.4.0 can read the state until one of them is in use.
+# From then on it refuses, because it would give a scanner or a suspended login access to everyone's folders.
+FORMAT_2_KEYS = {"suspended", "scans_to", "quota", "restriction", "old_scanners", "home_quota"}
 LOGINS = Path(os.environ.get("PPN_LOGINS", "/var/lib/ppn-app/logins"))
 # It has the time of Samba's passwords when all was last in order. A change and a boot remove it.
 APPLIED = common.LOCKS / "applied"
@@ -46,7 +48,7 @@ def add_unknown_directories(config: Config) -> None:
 def read() -> Config:
     """Return the folders and logins."""
     state = common.load("folders")
-    if state.pop("format", FORMAT) != FORMAT:
+    if state.pop("format", 1) not in (1, 2):
         raise Refused("conflict", "These folders were set up by a newer PPN. Run ppn up files with that version.")
     if state:
         state["logins"] = {person: Login(**login) for person, login in state["logins"].items()}
@@ -58,24 +60,34 @@ def read() -> Config:
 
 def write(config: Config) -> None:
     """Store the folders and logins, if they have changed."""
-    state = {"format": FORMAT, **dataclasses.asdict(config)}
+    state = {"format": 1, **dataclasses.asdict(config)}
+    for item in [state, *state["logins"].values(), *state["folders"]]:
+        for key in FORMAT_2_KEYS & item.keys():
+            if item[key]:
+                state["format"] = 2
+            else:
+                del item[key]
+
     if state != common.load("folders"):
         common.save("folders", state)
 
 
 def share_of(config: Config, folder: Folder) -> Json:
     """Return all that Samba must know of a folder."""
-    rights = {login.user: folder.right_of(person) for person, login in config.logins.items()}
+    rights = {login.user: config.access(folder, person) for person, login in config.logins.items()}
+    permission = samba.RESTRICTED.get(folder.restriction, "FULL" if config.full_control else "CHANGE")
     return {"directory": folder.directory, "everyone": folder.everyone,
             "users": {user: right for user, right in rights.items() if right != "none"},
-            "permission": "FULL" if config.full_control else "CHANGE", **common.load("sync")}
+            "barred": [user for user, right in rights.items() if right == "none" != folder.everyone],
+            "permission": permission, "has_quota": config.quota_of(folder) > 0, **common.load("sync")}
 
 
 def access(shares: Json, name: str, user: str) -> tuple[str, str, str] | None:
     """Return what a connection to a share gets. Samba decides that once, when it is opened."""
     for other, share in shares.items():
         if name_key(other) == name_key(name):
-            return share["directory"], share["permission"], share["users"].get(user, share["everyone"])
+            right = "none" if user in share.get("barred", []) else share["users"].get(user, share["everyone"])
+            return share["directory"], share["permission"], right
     return None
 
 
@@ -100,7 +112,7 @@ def apply_shares(config: Config, rewrite: bool) -> None:
     for name, share in shares.items():
         if served.get(name, {}).get("permission") != share["permission"]:
             samba.set_share_permission(name, share["permission"])
-    samba.write_conf(shares)
+    samba.write_conf(shares, config.old_scanners)
     samba.disconnect(lambda user, names: any(access(served, n, user) != access(shares, n, user) for n in names))
     common.save("served", shares)
 
@@ -120,9 +132,26 @@ def apply_logins(config: Config) -> None:
         else:
             is_changed = hashes[login.user] != samba.nt_hash(login.password)
         # An empty column marks a changed password. The earlier recipe skips it, and so never sets an empty one.
-        rows += "\t".join([person, login.user, *([""] if is_changed else []), login.password]) + "\n"
+        columns = [OWNER if login.scans_to else person, login.user, *([""] if is_changed else []), login.password]
+        rows += "\t".join(columns) + "\n"
     if not LOGINS.exists() or LOGINS.read_text() != rows:
         common.write_file(LOGINS, rows)
+
+
+def apply_suspensions(config: Config) -> None:
+    """Disable the accounts of suspended logins, which also locks them out of the shares in local.conf."""
+    suspended = {login.user for login in config.logins.values() if login.suspended}
+    # Only accounts that were disabled here are enabled again, never one that an administrator has disabled.
+    disabled = set(common.load("disabled").get("users", []))
+    if not suspended and not disabled:
+        return
+
+    common.save("disabled", {"users": sorted(disabled | suspended)})
+    for login in config.logins.values():
+        if login.user in disabled | suspended:
+            samba.set_disabled(login.user, login.suspended)
+    samba.disconnect(lambda user, _: user in suspended)
+    common.save("disabled", {"users": sorted(suspended)})
 
 
 def passwords_time() -> str:
@@ -146,6 +175,7 @@ def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
         # The shares come first, so that a reused user name never meets the rights of its last holder.
         apply_shares(config, rewrite)
         apply_logins(config)
+        apply_suspensions(config)
         # This comes last, so that a right can be taken while the volume is full or damaged.
         if common.is_mounted():
             for directory in [HOMES, *(folder.directory for folder in config.shared())]:
