@@ -13,8 +13,8 @@
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_update_snapshots.h"
-
-enum { GROWTH_MIB = 2048 }; /* that an update may write, and that must be free before it begins */
+#include "vm/host/vm_instance.h"
+#include "vm/host/vm_trash_use.h"
 
 static void on_snapshot(void *context, const struct vm_snapshot *made,
                         const struct ppn_failure *failure)
@@ -43,7 +43,7 @@ static void on_snapshot_step(void *context, const char *step)
 
 /* The id is the same after a crash, so each operation has its effect once. It is a hash, because the
  * ids of two tasks may differ only where the mark goes. */
-static struct ppn_request_id snapshot_id(const struct update_work *work, enum vm_snapshot_verb verb)
+struct ppn_request_id update_snapshot_id(const struct update_work *work, enum vm_snapshot_verb verb)
 {
     struct ppn_request_id id;
     (void)crypto_generichash(id.bytes, sizeof(id.bytes), node_task_id(work->task)->bytes,
@@ -56,7 +56,7 @@ static void begin_snapshot(struct update_work *work, enum vm_snapshot_verb verb,
 {
     struct ppn_failure failure;
     struct vm_snapshot_request request = {.verb = verb,
-                                          .id = snapshot_id(work, verb),
+                                          .id = update_snapshot_id(work, verb),
                                           .name = name,
                                           .on_step = on_snapshot_step,
                                           .done = on_snapshot,
@@ -76,7 +76,7 @@ static struct vm_snapshots *snapshots_of(const struct update_work *work)
 
 const char *update_snapshot_name(const struct update_work *work)
 {
-    struct ppn_request_id id = snapshot_id(work, VM_SNAPSHOT_TAKE);
+    struct ppn_request_id id = update_snapshot_id(work, VM_SNAPSHOT_TAKE);
     const struct vm_snapshot *own = vm_snapshots_by_id(snapshots_of(work), &id);
     return own != NULL ? own->name : "";
 }
@@ -86,12 +86,13 @@ static enum ppn_error check_room(const struct update_work *work, struct ppn_fail
 {
     const struct node_flows *flows = work->flows;
     const struct vm_record *record = update_record(work);
-    uint64_t disk_bytes = record->config.demand.disk_bytes, needed = (uint64_t)GROWTH_MIB << 20;
+    uint64_t disk_bytes = record->config.demand.disk_bytes;
+    uint64_t needed = vm_update_growth_bytes(disk_bytes);
     struct node_share_ask ask = {.member = update_is_nightly(work)
                                                ? &record->ownership.assignment.owner
                                                : node_task_asker(work->task),
                                  .vm = &record->id,
-                                 .wanted.disk_bytes = 2 * disk_bytes,
+                                 .wanted.disk_bytes = disk_bytes + needed,
                                  .starts = true};
     struct ppn_failure why = {0};
     struct os_space space;
@@ -100,7 +101,7 @@ static enum ppn_error check_room(const struct update_work *work, struct ppn_fail
                              "there is no room for a snapshot: %s", why.text);
     if (os_file_space(vm_hold_directory(work->hold), &space, failure) != PPN_OK)
         return failure->code;
-    needed = (disk_bytes < needed ? disk_bytes : needed) + 2 * vm_room_bytes(space.total_bytes);
+    needed += 2 * vm_room_bytes(space.total_bytes);
     if (space.free_bytes < needed)
         return ppn_fail_with(failure, PPN_ERROR_NO_SPACE, ppn_space_advice(NULL),
                              "the disk of %s needs %" PRIu64 " MiB free for that; move a VM away",
@@ -108,13 +109,14 @@ static enum ppn_error check_room(const struct update_work *work, struct ppn_fail
     return PPN_OK;
 }
 
-/* Removes one snapshot in each run. */
+/* Removes one snapshot in each run. After a failover, the trash may need one of an older update. */
 void update_tidy(struct update_work *work)
 {
     const struct vm_snapshots *list = snapshots_of(work);
     struct ppn_failure failure;
     for (uint32_t i = 0; i < list->count; i++) {
-        if (vm_snapshot_is_of_update(&list->all[i])) {
+        if (vm_snapshot_is_of_update(&list->all[i]) &&
+            vm_trash_check_removal(vm_hold_instance(work->hold), &list->all[i], NULL) == PPN_OK) {
             begin_snapshot(work, VM_SNAPSHOT_REMOVE, list->all[i].name);
             return;
         }

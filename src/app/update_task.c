@@ -35,8 +35,10 @@ static bool store_result(const struct update_work *work, enum ppn_update_result 
     bool skipped = failure->code == PPN_ERROR_BUSY &&
                    last.unix_ms - node_update_last_ms(&update_record(work)->status) <
                        INT64_C(36) * BACKUP_HOUR_S * 1000;
+    bool verified = json_is_true(json_object_get(node_task_state(work->task), "verified"));
+    struct ppn_request_id snapshot = update_snapshot_id(work, VM_SNAPSHOT_TAKE);
     if (changed || result == PPN_UPDATE_DONE || (update_is_nightly(work) && !skipped))
-        vm_host_set_last_update(host, vm, &last);
+        vm_host_set_last_update(host, vm, &last, verified ? &snapshot : NULL);
     return true;
 }
 

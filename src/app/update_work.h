@@ -54,6 +54,9 @@ bool update_want_running(const struct update_work *work);
 
 /* ---- update_snapshots.c ---- */
 
+struct ppn_request_id update_snapshot_id(const struct update_work *work,
+                                         enum vm_snapshot_verb verb);
+
 void update_tidy(struct update_work *work);
 void update_take_snapshot(struct update_work *work);
 void update_revert(struct update_work *work);

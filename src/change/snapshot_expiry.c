@@ -122,7 +122,8 @@ static bool check_vm_space(void *context, const struct node_vm *vm)
         vm_host_snapshots(flows->host, &vm->info.id, &list, NULL) != PPN_OK)
         return true;
 
-    const struct vm_snapshot *snapshot = vm_update_snapshot_expendable(&list);
+    const struct vm_snapshot *snapshot =
+        vm_update_snapshot_expendable(&list, &instance->vm.record.verified_update);
     if (snapshot != NULL) {
         ppn_log(PPN_LOG_INFO, "snapshot-early", "vm=%s snapshot=%s cause=\"disk space is short\"",
                 vm->info.config.name, snapshot->name);

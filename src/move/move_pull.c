@@ -15,16 +15,25 @@
 
 enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
 
+static struct vm_replica *replica_of(const struct node_move_pull *pull)
+{
+    return vm_replica_find(node_replicas_store(pull->flows->replicas), &pull->move->vm);
+}
+
 /* The source ends a move whose byte count stands still. Verifying a replica or merging an overlay can
- * take hours and transfers nothing, so the count creeps meanwhile. The programs that do this work
- * have a minimum rate of their own (os_stall.h). */
+ * take hours and transfers nothing, so the count creeps while a program does that work. Such a
+ * program has a minimum rate of its own, and any other hang stops the count. */
 static void creep(void *context)
 {
     enum { TOTAL_STEP = 1024 }; /* keeps the percentage where it is */
     struct node_move_pull *pull = context;
+    const struct vm_replica *replica = pull->on_replica ? replica_of(pull) : NULL;
 
-    pull->progress->done_bytes++;
-    pull->progress->total_bytes += TOTAL_STEP;
+    if (vm_arrival_runs_program(pull->arrival) ||
+        (replica != NULL && vm_replica_status(replica).runs_program)) {
+        pull->progress->done_bytes++;
+        pull->progress->total_bytes += TOTAL_STEP;
+    }
     os_timer_after(&pull->creep, ppn_seconds(MOVE_REPORT_S));
 }
 
@@ -132,11 +141,6 @@ static void pull_file(struct node_move_pull *pull, enum node_move_key what)
                                       .done = proceed};
     if (node_pull_start(pull->flows->transfers, &config, &pull->file, &failure) != PPN_OK)
         proceed(pull, &failure);
-}
-
-static struct vm_replica *replica_of(const struct node_move_pull *pull)
-{
-    return vm_replica_find(node_replicas_store(pull->flows->replicas), &pull->move->vm);
 }
 
 static void on_checked(void *context, const struct ppn_failure *failure)

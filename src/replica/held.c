@@ -396,7 +396,7 @@ bool node_held_keeps_points(const struct node_held *held)
 {
     const struct vm_record *record = vm_replica_status(replica_of(held)).record;
     struct node_vm vm;
-    if (!vm_replica_would_lose_points(replica_of(held)) || record == NULL ||
+    if (!vm_replica_would_lose_points(replica_of(held)) ||
         node_vm_by_id(held->flows->directory, &held->vm, &vm) != PPN_OK)
         return false;
 
@@ -406,8 +406,11 @@ bool node_held_keeps_points(const struct node_held *held)
         (holder[0] == '\0' || strcmp(holder, held->flows->pool->name) == 0))
         return false;
 
-    return (node_rights(held->flows->pool) & PPN_RIGHT_RENTED) == 0 &&
-           memcmp(vm.info.config.lock.key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) == 0;
+    if ((node_rights(held->flows->pool) & PPN_RIGHT_RENTED) != 0)
+        return false;
+    if (record == NULL) /* its pack is unreadable, so its key is unknown */
+        return !vm.info.config.demand.encrypted;
+    return memcmp(vm.info.config.lock.key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE) == 0;
 }
 
 static bool is_placed_automatically(const struct node_held *held)

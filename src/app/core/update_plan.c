@@ -22,6 +22,11 @@ struct update_state update_next(enum update_step step, enum update_event event)
     return (struct update_state){UPDATE_OPEN, PPN_UPDATE_FAILED};
 }
 
+bool update_is_verified(enum update_step step, enum update_event event)
+{
+    return step == UPDATE_VERIFY && event == UPDATE_OK;
+}
+
 bool update_closes_ports(enum update_step step)
 {
     return step >= UPDATE_CLOSE && step < UPDATE_OPEN;

@@ -66,6 +66,8 @@ struct update_state {
 
 /* An event that does not fit the step counts as a failure. OPEN has no next step. */
 struct update_state update_next(enum update_step step, enum update_event event);
+/* Whether this event proves that the updated guest works, so that it can do without its snapshot. */
+bool update_is_verified(enum update_step step, enum update_event event);
 
 bool update_closes_ports(enum update_step step);
 bool update_pauses_increments(enum update_step step);

@@ -346,8 +346,8 @@ static void run_unshare(void *context)
     uint64_t done_bytes = 0, total_bytes = 0;
 
     if (work->unsharing == NULL)
-        work->unsharing =
-            vm_trash_unshare(restoring->flows->host, &restoring->vm.info.id, on_unshared, work);
+        work->unsharing = vm_trash_unshare(restoring->flows->host, &restoring->vm.info.id,
+                                           restoring->flows->pool->name, on_unshared, work);
     else
         vm_unsharing_progress(work->unsharing, &done_bytes, &total_bytes);
     node_task_progress(restoring->task, done_bytes, total_bytes);

@@ -128,8 +128,12 @@ static void judge_disks(struct problem_list *list, const struct problem_node *no
         PROBLEM_ADD(list, DISK_NEARLY_FULL, &node->subject, node->health.full_note)->implied =
             is_full || down;
     /* A VM that leaves the trash reserves its disk again, and other programs may fill the disk. */
-    if (!down && load != NULL && load->vm_count > 0 && load->disk_free_bytes == 0)
-        PROBLEM_ADD(list, DISK_PROMISED, &node->subject);
+    if (!down && load != NULL && load->vm_count > 0 && load->disk_free_bytes == 0) {
+        /* PPN never deletes a superseded disk early, so a person must decide. */
+        bool old_disk = load->space.bytes[PPN_SPACE_SUPERSEDED] > 0;
+        PROBLEM_ADD_ROW(list, old_disk ? PROBLEM_DISK_PROMISED_OLD_DISK : PROBLEM_DISK_PROMISED,
+                        &node->subject);
+    }
 
     if (load != NULL)
         problem_explain_space(list, node->subject.name, &load->space);

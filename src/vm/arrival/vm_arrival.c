@@ -534,6 +534,11 @@ void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *don
                     &(struct vm_plan){.steps = steps, .done = done, .context = context});
 }
 
+bool vm_arrival_runs_program(const struct vm_arrival *arrival)
+{
+    return arrival->script.img != NULL;
+}
+
 void vm_arrival_take_checked(struct vm_arrival *arrival, vm_done_fn *done, void *context)
 {
     static vm_script_step *const steps[] = {check_header, add_variables, vm_arrival_write_record,

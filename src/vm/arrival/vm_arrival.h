@@ -72,6 +72,8 @@ void vm_arrival_path(const struct vm_arrival *arrival, uint32_t layer,
 /* Checks a completely received layer, and makes it the disk (0) or commits it into the disk and
  * deletes it. Call it in order from 0; a repeat is OK. INVALID: the file is no safe qcow2. */
 void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *done, void *context);
+/* Whether qemu-img is at work on the disk. It must keep a minimum rate (os_stall.h). */
+bool vm_arrival_runs_program(const struct vm_arrival *arrival);
 /* As take(0), for a disk that this machine has checked already. It is neither read nor written. */
 void vm_arrival_take_checked(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 /* How many layers were taken; durable. */

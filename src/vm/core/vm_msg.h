@@ -61,7 +61,12 @@ struct vm_record {
     uint8_t login_sealed[32 + PPN_ENCRYPTION_OVERHEAD];
     struct vm_transit transit;
     bool encrypting; /* "ppn encrypt" has decided, and the new files may not have their names yet */
+    /* The snapshot from before the last update that passed its check, or zeros. */
+    struct ppn_request_id verified_update;
 };
+
+/* Turns a copy of a VM's record into the record of a new entry in the trash. */
+void vm_record_for_trash(struct vm_record *record);
 
 /* Its disk needs no base image. */
 static inline bool vm_standalone(const struct vm_record *record)

@@ -25,6 +25,20 @@ void vm_removed(struct vm *vm, struct vm_update *update)
     vm_add_update(update, VM_UPDATE_REMOVED);
 }
 
+void vm_record_for_trash(struct vm_record *record)
+{
+    record->status = (struct ppn_vm_status){.state = PPN_VM_TRASHED,
+                                            .ready = record->status.ready,
+                                            .no_cloud_init = record->status.no_cloud_init,
+                                            .created_unix_ms = record->status.created_unix_ms,
+                                            .isolation = record->status.isolation,
+                                            .hardware = record->status.hardware};
+    record->transit = (struct vm_transit){0};
+    record->want_running = record->removing = false;
+    record->trash_hours = 0;
+    record->disk = VM_DISK_KEPT;
+}
+
 enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *update)
 {
     if (vm->record.status.state != PPN_VM_TRASHED || vm->record.removing)

@@ -11,6 +11,7 @@ enum { VERB_AT = PPN_REQUEST_ID_SIZE - 1, MARK_AT = VERB_AT - sizeof(mark) };
 
 /* The margin covers what the guest writes until the snapshot has been removed. */
 enum { MARGIN_SHARE = 8, MARGIN_MAX_MIB = 2048 };
+enum { GROWTH_MAX_MIB = 2048 };
 
 void vm_update_snapshot_mark(struct ppn_request_id *id, enum vm_snapshot_verb verb)
 {
@@ -33,19 +34,21 @@ bool vm_snapshots_reserve_nothing(const struct vm_snapshots *list)
     return list->count > 0;
 }
 
-const struct vm_snapshot *vm_update_snapshot_expendable(const struct vm_snapshots *list)
+const struct vm_snapshot *vm_update_snapshot_expendable(const struct vm_snapshots *list,
+                                                        const struct ppn_request_id *verified)
 {
-    const struct vm_snapshot *found = NULL;
+    if (!ppn_all_zero(list->reverting.bytes, sizeof(list->reverting.bytes)))
+        return NULL;
 
-    for (const struct vm_snapshot *one = list->all; one < list->all + list->count; one++) {
-        if (!vm_snapshot_is_of_update(one))
-            continue;
-        if (one->id.bytes[VERB_AT] != VM_SNAPSHOT_TAKE)
-            return NULL;
-        found = one;
-    }
+    for (const struct vm_snapshot *one = list->all; one < list->all + list->count; one++)
+        if (vm_snapshot_is_of_update(one) && ppn_request_id_equal(&one->id, verified))
+            return one;
+    return NULL;
+}
 
-    return ppn_all_zero(list->reverting.bytes, sizeof(list->reverting.bytes)) ? found : NULL;
+uint64_t vm_update_growth_bytes(uint64_t disk_bytes)
+{
+    return ppn_min(disk_bytes, (uint64_t)GROWTH_MAX_MIB << 20);
 }
 
 bool vm_update_space_is_short(const struct vm_update_space *space)

@@ -17,9 +17,12 @@ bool vm_snapshot_is_of_update(const struct vm_snapshot *snapshot);
 /* Whether the list has snapshots, and all are of updates or were recovery points. Those reserved
  * nothing on this machine while the disk was a replica, and a failover must not change that. */
 bool vm_snapshots_reserve_nothing(const struct vm_snapshots *list);
-/* Returns the snapshot that may be removed to free space, or NULL. After a revert none may, because
- * they can have the only copy of data that the app fetched meanwhile. */
-const struct vm_snapshot *vm_update_snapshot_expendable(const struct vm_snapshots *list);
+/* Returns the snapshot that may be removed to free space, or NULL. `verified` is from the VM's record.
+ * The snapshots of any other update may have the only good state, or data that a revert undid. */
+const struct vm_snapshot *vm_update_snapshot_expendable(const struct vm_snapshots *list,
+                                                        const struct ppn_request_id *verified);
+/* How much an update is expected to write at most. It does not begin with less space. */
+uint64_t vm_update_growth_bytes(uint64_t disk_bytes);
 
 /* The last two exclude the machine's own reserve (base/disk.h). */
 struct vm_update_space {

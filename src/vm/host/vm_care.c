@@ -12,6 +12,7 @@
 #include "vm/host/vm_check.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_trash_link.h"
+#include "vm/host/vm_trash_use.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_log_jobs.h"
 #include "vm/qemu/vm_firmware_file.h"
@@ -317,9 +318,8 @@ static void look_at_disk(struct vm_host *host)
     bool paused = false;
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const char *directory = host->instances[i]->directory;
-        bool trashed = host->instances[i]->vm.record.status.state == PPN_VM_TRASHED;
-        host->instances[i]->disk_used_bytes =
-            trashed ? vm_trash_used_bytes(directory) : vm_layer_used_bytes(directory, 0);
+        if (host->instances[i]->vm.record.status.state != PPN_VM_TRASHED)
+            host->instances[i]->disk_used_bytes = vm_layer_used_bytes(directory, 0);
         paused |= host->instances[i]->vm.pause == VM_PAUSE_FULL;
     }
     if (os_file_space(host->root, &space, NULL))
@@ -347,6 +347,7 @@ static void on_care(void *context)
     for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
         host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);
+    vm_trash_measure(host);
     vm_clocks_reconcile(host);
     vm_disk_usage_poll(host);
     vm_care_keys(host);
@@ -356,7 +357,8 @@ static void on_care(void *context)
     if (ppn_due(host->next_hour, os_now(host->loop))) {
         host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
         for (uint32_t i = 0; i < host->instance_count; i++)
-            vm_instance_event(host->instances[i], VM_EVENT_HOUR, NULL);
+            if (!vm_trash_is_unsharing(host->instances[i]->directory))
+                vm_instance_event(host->instances[i], VM_EVENT_HOUR, NULL);
     }
     os_timer_after(&host->care, ppn_ms(VM_CARE_MS));
 }

@@ -286,12 +286,15 @@ enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id 
 }
 
 void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *id,
-                             const struct ppn_last_update *last)
+                             const struct ppn_last_update *last,
+                             const struct ppn_request_id *verified)
 {
     struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance)
         return;
     instance->vm.record.status.last_update = *last;
+    if (verified)
+        instance->vm.record.verified_update = *verified;
     instance->pending |= 1u << VM_UPDATE_PERSIST | 1u << VM_UPDATE_PUBLISH;
     vm_instance_continue(instance);
 }

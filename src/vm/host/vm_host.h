@@ -180,9 +180,11 @@ enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id 
                               const struct ppn_vm_config *config,
                               const struct ppn_vm_ownership *ownership) PPN_CHECK;
 
-/* Stores and publishes it, if the VM is here. */
+/* Stores and publishes it, if the VM is here. `verified` is the snapshot of an update that passed its
+ * check, or NULL. */
 void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *id,
-                             const struct ppn_last_update *last);
+                             const struct ppn_last_update *last,
+                             const struct ppn_request_id *verified);
 /* Publishes the fields `usb` and `usb_note` of this status, if they have changed. */
 void vm_host_set_usb(struct vm_host *host, const struct ppn_request_id *id,
                      const struct ppn_vm_status *status);

@@ -90,6 +90,8 @@ struct vm_instance {
 /* The free disk space that is reserved for the VM to grow into. */
 uint64_t vm_instance_reserved_bytes(const struct vm_instance *instance);
 /* Updates what the instance knows of its snapshots from their list. */
+struct vm_snapshots;
+void vm_instance_set_snapshots(struct vm_instance *instance, const struct vm_snapshots *list);
 void vm_instance_read_snapshots(struct vm_instance *instance);
 
 /* A VM that has no record yet. Disk (child) and seed (worker) are made side by side. */
@@ -160,6 +162,7 @@ struct vm_host {
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
+    bool measuring_trash;           /* vm_trash_use.c */
     bool may_start;                 /* see vm_host_allow_starts */
     bool probed;                    /* the first KVM probe has ended */
     bool off;                       /* it shuts down */

@@ -15,6 +15,12 @@ uint64_t vm_instance_reserved_bytes(const struct vm_instance *instance)
     return disk_bytes > used ? disk_bytes - used : 0;
 }
 
+void vm_instance_set_snapshots(struct vm_instance *instance, const struct vm_snapshots *list)
+{
+    instance->snapshot_bytes = list->held_bytes;
+    instance->only_update_snapshots = vm_snapshots_reserve_nothing(list);
+}
+
 /* If the list cannot be read, snapshots may keep the whole disk. */
 void vm_instance_read_snapshots(struct vm_instance *instance)
 {
@@ -23,6 +29,5 @@ void vm_instance_read_snapshots(struct vm_instance *instance)
     if (vm_snapshots_read(instance->directory, &list, NULL))
         list = (struct vm_snapshots){.held_bytes = vm_layer_used_bytes(instance->directory, 0)};
 
-    instance->snapshot_bytes = list.held_bytes;
-    instance->only_update_snapshots = vm_snapshots_reserve_nothing(&list);
+    vm_instance_set_snapshots(instance, &list);
 }

@@ -22,7 +22,7 @@
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_scope.h"
-#include "vm/host/vm_trash_link.h"
+#include "vm/host/vm_trash_use.h"
 #include "vm/host/vm_write_log.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
@@ -126,11 +126,8 @@ static void note_held_bytes(struct vm_script *script)
     const struct vm_snapshot_op *op = script->owner;
     const struct list_write *written = script->data;
     struct vm_instance *instance = vm_hold_instance(op->hold);
-    if (!instance)
-        return;
-
-    instance->snapshot_bytes = written->list.held_bytes;
-    instance->only_update_snapshots = vm_snapshots_reserve_nothing(&written->list);
+    if (instance)
+        vm_instance_set_snapshots(instance, &written->list);
 }
 
 /* ---- the disk: by QMP while the guest runs, else by qemu-img ---- */
@@ -514,22 +511,6 @@ enum ppn_error vm_host_snapshots(const struct vm_host *host, const struct ppn_re
     return instance ? vm_snapshots_read(instance->directory, list, failure) : not_here(failure);
 }
 
-static enum ppn_error check_not_in_trash(const struct vm_instance *instance,
-                                         const struct vm_snapshot *snapshot,
-                                         struct ppn_failure *failure)
-{
-    char disk[OS_PATH_MAX];
-    struct vm_trash_links links;
-    vm_trash_disk_path(instance->directory, disk);
-    (void)vm_trash_links_of(instance->host->root, disk, &links);
-    if (!snapshot || !vm_trash_link_to(&links, &snapshot->id))
-        return PPN_OK;
-
-    return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_TRASH),
-                         "%s belongs to a disk in the trash, and is deleted with it; see {next}",
-                         snapshot->name);
-}
-
 enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct ppn_request_id *id,
                                       enum vm_snapshot_verb verb, const char *name,
                                       struct ppn_failure *failure)
@@ -549,12 +530,16 @@ enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct p
     if (!error)
         error = read_for_work(instance->directory, &list, failure);
     if (!error && verb == VM_SNAPSHOT_REMOVE)
-        error = check_not_in_trash(instance, vm_snapshots_by_name(&list, name), failure);
+        error = vm_trash_check_removal(instance, vm_snapshots_by_name(&list, name), failure);
     return error ? error : vm_snapshot_check(&list, verb, name, &facts, failure);
 }
 
 uint64_t vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
-    return instance ? instance->snapshot_bytes : 0;
+    if (!instance || !instance->only_update_snapshots)
+        return instance ? instance->snapshot_bytes : 0;
+
+    uint64_t disk_bytes = instance->vm.record.config.demand.disk_bytes;
+    return instance->disk_used_bytes > disk_bytes ? instance->disk_used_bytes - disk_bytes : 0;
 }

@@ -40,7 +40,7 @@ void vm_snapshot_abandon(struct vm_snapshot_op *op);
 /* The list of a VM of this node. NOT_FOUND, and as vm_snapshots_read. */
 enum ppn_error vm_host_snapshots(const struct vm_host *host, const struct ppn_request_id *id,
                                  struct vm_snapshots *list, struct ppn_failure *failure) PPN_CHECK;
-/* The most that the VM's snapshots keep of the host's disk. */
+/* The space that the VM's snapshots reserve, or else use, in addition to the size of its disk. */
 uint64_t vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id);
 /* Whether the operation can work now, to refuse it before a task begins. */
 enum ppn_error vm_host_snapshot_check(const struct vm_host *host, const struct ppn_request_id *id,

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "vm/host/vm_trash_link.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/number.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/qemu/vm_image.h"
@@ -56,6 +58,20 @@ void vm_trash_disk_path(const char *directory, char path[static OS_PATH_MAX])
         (void)snprintf(path, OS_PATH_MAX, "%s/%s", directory, vm_layer(0).file);
 }
 
+/* An error counts as "yes", which is the answer that keeps data. */
+static bool may_have_file(const char *directory, const char *name)
+{
+    char path[OS_PATH_MAX];
+    struct stat file;
+    return os_path_join(path, sizeof(path), directory, name) || lstat(path, &file) == 0 ||
+           errno != ENOENT;
+}
+
+bool vm_trash_is_unsharing(const char *directory)
+{
+    return may_have_file(directory, VM_TRASH_UNSHARING);
+}
+
 struct scan {
     const char *root;
     struct stat disk;
@@ -78,22 +94,22 @@ static bool check_folder(void *context, const char *name)
         file.st_ino != scan->disk.st_ino)
         return true;
 
-    link.lists_snapshots =
-        os_path_join(path, sizeof(path), directory, VM_SNAPSHOTS_FILE) || os_file_exists(path);
+    link.lists_snapshots = may_have_file(directory, VM_SNAPSHOTS_FILE);
+    link.unsharing = vm_trash_is_unsharing(directory);
     scan->links->all[scan->links->count++] = link;
     return scan->links->count < VM_TRASH_LINKS_MAX && scan->links->count < scan->disk.st_nlink;
 }
 
-uint32_t vm_trash_links_of(const char *root, const char *disk, struct vm_trash_links *links)
+void vm_trash_links_of(const char *root, const char *disk, struct vm_trash_links *links)
 {
     struct scan scan = {.root = root, .links = links};
-    links->count = 0;
+    links->count = links->other_names = 0;
     if (lstat(disk, &scan.disk) != 0)
-        return 0;
+        return;
 
     if (scan.disk.st_nlink > 1 || strstr(disk, "/" PREFIX))
         (void)!os_directory_each(root, check_folder, &scan, NULL);
-    return (uint32_t)scan.disk.st_nlink - links->count;
+    links->other_names = (uint32_t)scan.disk.st_nlink - links->count;
 }
 
 const struct vm_trash_link *vm_trash_link_to(const struct vm_trash_links *links,
@@ -105,7 +121,7 @@ const struct vm_trash_link *vm_trash_link_to(const struct vm_trash_links *links,
     return NULL;
 }
 
-uint64_t vm_trash_used_bytes(const char *directory)
+uint64_t vm_trash_used_bytes(const char *directory, uint64_t reserved_bytes)
 {
     char root[OS_PATH_MAX], path[OS_PATH_MAX];
     struct vm_trash_links links;
@@ -116,7 +132,12 @@ uint64_t vm_trash_used_bytes(const char *directory)
     vm_trash_disk_path(directory, path);
     (void)snprintf(root, sizeof(root), "%.*s", (int)(strrchr(directory, '/') - directory),
                    directory);
-    if (vm_trash_links_of(root, path, &links) > 0 || links.count == 0 || lstat(path, &file) != 0)
+    vm_trash_links_of(root, path, &links);
+    if (links.count == 0 || lstat(path, &file) != 0)
         return 0;
-    return (uint64_t)file.st_blocks * 512 / links.count;
+
+    uint64_t bytes = (uint64_t)file.st_blocks * S_BLKSIZE;
+    if (links.other_names > 0)
+        bytes -= ppn_min(bytes, reserved_bytes);
+    return bytes / links.count;
 }

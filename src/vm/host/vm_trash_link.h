@@ -28,16 +28,19 @@
 
 enum { VM_TRASH_LINKS_MAX = 128 }; /* more count as links of an unknown program */
 
-/* While an entry has this file, it is getting its own disk back, and must get no new link. */
+/* While an entry has this file, it is getting its own disk back. It does not expire meanwhile, and its
+ * disk gets no new link. */
 #define VM_TRASH_UNSHARING "unshare.qcow2"
 
 struct vm_trash_link {
     struct ppn_request_id entry, snapshot;
     bool lists_snapshots; /* the entry still has snapshots.json, and needs those snapshots too */
+    bool unsharing;
 };
 
 struct vm_trash_links {
     uint32_t count;
+    uint32_t other_names; /* of the file. They include links in folders that could not be read. */
     struct vm_trash_link all[VM_TRASH_LINKS_MAX];
 };
 
@@ -47,14 +50,14 @@ void vm_trash_link_path(const char *directory, const struct ppn_request_id *snap
 bool vm_trash_link_find(const char *directory, struct ppn_request_id *snapshot);
 /* The path of an entry's disk file, whether it is shared or not. */
 void vm_trash_disk_path(const char *directory, char path[static OS_PATH_MAX]);
+bool vm_trash_is_unsharing(const char *directory);
 
-/* Finds the entries in `root` (STATE/vms) that share the file `disk`. Returns how many other names
- * the file has. */
-uint32_t vm_trash_links_of(const char *root, const char *disk, struct vm_trash_links *links);
+/* Finds the entries in `root` (STATE/vms) that share the file `disk`. */
+void vm_trash_links_of(const char *root, const char *disk, struct vm_trash_links *links);
 /* Returns NULL if no entry needs this snapshot. */
 const struct vm_trash_link *vm_trash_link_to(const struct vm_trash_links *links,
                                              const struct ppn_request_id *snapshot);
 
-/* The disk space of an entry. It is 0 while a replica or VM uses the file, and entries that share a
- * file only with each other each count an equal part. */
-uint64_t vm_trash_used_bytes(const char *directory);
+/* The disk space of an entry. Entries that share a file each count an equal part of it. While a replica
+ * or VM uses the file, they count only what exceeds `reserved_bytes`, the size of that disk. */
+uint64_t vm_trash_used_bytes(const char *directory, uint64_t reserved_bytes);

@@ -18,7 +18,8 @@
 #include "vm/qemu/vm_output.h"
 #include "vm/sectors/sectors_protocol.h"
 
-/* The lead must fit into the page cache, and last the copy for two ticks. */
+/* The verifier reads at most LEAD_BYTES ahead of the copy, so that the copy finds the data in the page
+ * cache. That is more than the copy reads in two ticks, so it does not have to wait. */
 enum { LEAD_BYTES = 64 << 20, TICK_MS = 25 };
 
 static void tick(void *context)

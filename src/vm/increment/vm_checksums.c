@@ -34,11 +34,15 @@ bool vm_checksum_is_zero(const struct vm_checksum *sum)
     return ppn_all_zero(sum->bytes, sizeof(sum->bytes));
 }
 
-bool vm_checksum_matches(const struct vm_checksum *a, const struct vm_checksum *b)
+bool vm_checksum_is_unreadable(const struct vm_checksum *sum)
 {
     struct vm_checksum unreadable = vm_checksum_unreadable();
-    return memcmp(a->bytes, b->bytes, VM_CHECKSUM_BYTES) == 0 &&
-           memcmp(a->bytes, unreadable.bytes, VM_CHECKSUM_BYTES) != 0;
+    return memcmp(sum->bytes, unreadable.bytes, VM_CHECKSUM_BYTES) == 0;
+}
+
+bool vm_checksum_matches(const struct vm_checksum *a, const struct vm_checksum *b)
+{
+    return memcmp(a->bytes, b->bytes, VM_CHECKSUM_BYTES) == 0 && !vm_checksum_is_unreadable(a);
 }
 
 uint64_t vm_checksums_blocks(uint64_t disk_bytes, uint32_t block_bits)

@@ -45,6 +45,7 @@ struct vm_checksums_entry {
 struct vm_checksum vm_checksum_of(struct ppn_slice block);
 struct vm_checksum vm_checksum_unreadable(void);
 bool vm_checksum_is_zero(const struct vm_checksum *sum);
+bool vm_checksum_is_unreadable(const struct vm_checksum *sum);
 bool vm_checksum_matches(const struct vm_checksum *a, const struct vm_checksum *b);
 
 uint64_t vm_checksums_blocks(uint64_t disk_bytes, uint32_t block_bits);

@@ -29,7 +29,8 @@ struct vm_snapshot_slice {
     const char *table, *file; /* names in the VM's folder, which are not copied */
     uint64_t first_block, max_bytes;
     char origin_tag[VM_SNAPSHOT_TAG]; /* for the first case, or "" */
-    /* For the second case, or zeros: a point that the table's point leads to without a resync. */
+    /* For the second case, or zeros: the replica's current point. No resync may have happened since
+     * the table was made. */
     struct ppn_request_id point;
     vm_checksums_done_fn *done; /* it must check that both snapshots still exist */
     void *context;

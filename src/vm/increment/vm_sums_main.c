@@ -211,7 +211,7 @@ static void compare(uint64_t block)
         entry.sum = vm_checksum_unreadable();
     if (answer.listed++ == 0)
         answer.first_block = block;
-    if (!vm_checksum_matches(&entry.sum, &entry.sum)) {
+    if (vm_checksum_is_unreadable(&entry.sum)) {
         if (answer.unreadable++ == 0 && request.incomplete)
             answer.first_block = block;
     } else if (request.increment_bytes > 0) {

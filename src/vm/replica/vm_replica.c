@@ -17,6 +17,7 @@
 #include "vm/replica/vm_replica_recovery.h"
 #include "vm/replica/vm_replica_scrub.h"
 #include "vm/replica/vm_replica_shred.h"
+#include "vm/scrub/core/scrub_schedule.h"
 
 enum { FIRST_MAINTENANCE_MS = 100 };
 
@@ -71,6 +72,7 @@ struct vm_replica_status vm_replica_status(const struct vm_replica *replica)
         .filled_bytes = facts->damage[0] ? 0 : facts->filled_bytes,
         .scrubbed_unix_ms = facts->scrubbed_unix_ms,
         .busy = replica->request_count > 0,
+        .runs_program = replica->script.img || replica->checksums,
         .promoted = vm_replica_is_promoted(replica),
         .problem = problem_of(replica)};
 }
@@ -519,6 +521,7 @@ static void restore(struct vm_replica *replica)
     struct vm_replica_job job;
     struct ppn_failure failure = {0};
     replica->known = read_facts(replica);
+    replica->rescrub_at = ppn_after(os_now(replica->script.loop), ppn_seconds(SCRUB_SETTLE_S));
     replica->saved_unix_ms = replica->facts.origin.data_unix_ms;
     (void)work_now(replica, vm_replica_work_look, &job, NULL);
     replica->used_bytes = job.used_bytes;

@@ -112,6 +112,7 @@ struct vm_replica_status {
     uint64_t filled_bytes;    /* 0 unless PARTIAL */
     int64_t scrubbed_unix_ms; /* when all checksums last matched */
     bool busy;                /* a step runs */
+    bool runs_program;        /* such as qemu-img, which must keep a minimum rate (os_stall.h) */
     bool promoted;            /* an arrival or a VM shares its disk, so it takes no increment */
     const char *problem;      /* for people: what is damaged or delays it, or "" */
 };

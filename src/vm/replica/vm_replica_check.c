@@ -100,7 +100,7 @@ static void note_scrubbed(struct vm_replica *replica)
     replica->facts.scrubbed_unix_ms = os_clock_wall().unix_ms;
     replica->facts.scrub_block = 0;
     replica->suspect = false;
-    replica->rescrub_at = (struct ppn_instant){0};
+    replica->facts.replayed = false;
     replica->unsaved = true;
 }
 
@@ -253,8 +253,7 @@ static void scrub(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     const struct vm_replica_facts *facts = &replica->facts;
     bool urgent = facts->checksums_missing || facts->scrubbed_unix_ms == 0;
-    bool replayed =
-        replica->rescrub_at.ns != 0 && ppn_due(replica->rescrub_at, os_now(script->loop));
+    bool replayed = facts->replayed && ppn_due(replica->rescrub_at, os_now(script->loop));
     bool routine =
         (replica->scrub_wanted || replayed || scrubbed_before(replica, VM_REPLICA_SCRUB_S)) &&
         vm_scrub_may_read(replica->scope.host);

@@ -35,6 +35,7 @@ static const struct ppn_field rows[] = {
     {FACT(damage, "damage", TEXT), .flags = STORED | PPN_FIELD_EMPTY},
     {FACT(checksums_given_up, "sums_given_up", BOOL), .flags = STORED},
     {FACT(checksums_missing, "sums_missing", BOOL), .flags = RARE},
+    {FACT(replayed, "replayed", BOOL), .flags = RARE},
     {FACT(promoting, "promoting", BOOL), .flags = STORED},
     {FACT(has_snapshots, "snapshots", BOOL), .flags = RARE},
     {FACT(trash_links, "trash_links", NUMBER), .flags = RARE, .max = INT32_MAX},

@@ -33,6 +33,7 @@ struct vm_replica_facts {
     char damage[PPN_REASON_MAX + 1]; /* printable ASCII; "": none */
     bool checksums_given_up; /* the table describes the damaged disk, so a match proves nothing */
     bool checksums_missing;  /* the table is incomplete, and the next scrub fills it */
+    bool replayed;           /* a journal was repeated, and no scrub has finished since */
     bool promoting;          /* the VM's arrival on this machine was made from this replica */
     bool has_snapshots;      /* the disk may have some */
     uint32_t trash_links;    /* entries of the trash that shared the disk at the last pruning */

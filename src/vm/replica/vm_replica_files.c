@@ -89,7 +89,8 @@ enum ppn_error vm_replica_work_look(struct vm_work *work)
     job->used_bytes = (uint64_t)file.st_blocks * 512;
     job->journal_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_blocks * 512;
     job->log_bytes = (uint64_t)about(own(work, VM_REPLICA_LOG).text).st_blocks * 512;
-    job->shared = vm_trash_links_of(job->vms_root, disk.text, &job->trash) > 1;
+    vm_trash_links_of(job->vms_root, disk.text, &job->trash);
+    job->shared = job->trash.other_names > 1;
     job->is_vm = vm_replica_same_file(disk.text, path_in(job->vm_directory, VM_REPLICA_DISK).text);
     job->snapshots = job->facts.has_snapshots ? vm_replica_listed_snapshots(work->directory)
                                               : (struct vm_snapshot_ids){0};
@@ -213,8 +214,8 @@ static enum ppn_error receive_disk(struct vm_work *work, const char *name)
     enum ppn_error error = move(work, name, VM_REPLICA_NEXT_DISK);
     if (!error)
         error = read_header(work, VM_REPLICA_NEXT_DISK);
-    (void)vm_trash_links_of(job_of(work)->vms_root, own(work, VM_REPLICA_NEXT_DISK).text,
-                            &job_of(work)->trash);
+    vm_trash_links_of(job_of(work)->vms_root, own(work, VM_REPLICA_NEXT_DISK).text,
+                      &job_of(work)->trash);
     uint64_t disk_bytes = job_of(work)->disk_bytes;
     uint64_t file_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_size;
     bool too_large = !job_of(work)->has_snapshots &&

@@ -73,7 +73,7 @@ struct vm_replica {
     bool told_damaged;       /* whether it was damaged at the last call of the hook `changed` */
     bool placing;            /* a callback from the arrival is pending */
     struct ppn_instant checked_until, sampled_until, retry_at;
-    struct ppn_instant rescrub_at; /* of the scrub that follows a replayed journal; zero: none */
+    struct ppn_instant rescrub_at;     /* when facts.replayed starts a scrub */
     char holdup[PPN_FAILURE_TEXT_MAX]; /* why the journal is not finished */
     struct vm_replica_log_state log;
 

@@ -28,17 +28,19 @@ struct vm_seeding {
     struct vm_replica_origin origin;
 };
 
-/* Whether only the trash uses the entry's disk file, and nobody is restoring the entry. */
+/* Whether only the trash uses the entry's disk file, and nobody is restoring a state from it. */
 static bool is_unused(const struct vm_instance *old)
 {
-    char disk[OS_PATH_MAX], unsharing[VM_PATH_MAX + 1];
+    char disk[OS_PATH_MAX];
     struct vm_trash_links links;
     uint32_t own_names = vm_trash_link_find(old->directory, NULL) ? 0 : 1;
 
     vm_trash_disk_path(old->directory, disk);
-    vm_replica_file(old->directory, VM_TRASH_UNSHARING, unsharing);
-    return vm_trash_links_of(old->host->root, disk, &links) == own_names &&
-           !os_file_exists(unsharing);
+    vm_trash_links_of(old->host->root, disk, &links);
+    for (uint32_t i = 0; i < links.count; i++)
+        if (links.all[i].unsharing)
+            return false;
+    return links.other_names == own_names && !vm_trash_is_unsharing(old->directory);
 }
 
 uint64_t vm_replica_seed_bytes(const struct vm_host *host, const struct ppn_request_id *id,

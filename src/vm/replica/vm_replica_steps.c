@@ -449,6 +449,7 @@ static void verify_replay(struct vm_script *script)
     if (replica->fresh_journal)
         return;
 
+    replica->facts.replayed = true;
     replica->rescrub_at = ppn_after(os_now(script->loop), ppn_seconds(SCRUB_SETTLE_S));
     replica->checked_until = (struct ppn_instant){0};
     replica->facts.scrub_block = 0;

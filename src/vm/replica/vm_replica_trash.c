@@ -25,6 +25,8 @@
 struct entry_job {
     struct vm_replica_job replica;
     struct vm_snapshot_ids wanted; /* the VM's snapshots */
+    struct vm_snapshots in_disk;   /* the disk's snapshots, named recovered-N */
+    struct ppn_hash next_pack;     /* of the increment that replaces the replica, or zeros */
 
     struct vm_snapshot state; /* what was found; without a name if nothing is left */
     bool created;
@@ -50,16 +52,7 @@ static void describe_entry(struct entry_job *job, const char *reason)
     if (job->state.disk_bytes > 0)
         record->config.demand.disk_bytes = job->state.disk_bytes;
 
-    record->status = (struct ppn_vm_status){.state = PPN_VM_TRASHED,
-                                            .ready = record->status.ready,
-                                            .no_cloud_init = record->status.no_cloud_init,
-                                            .created_unix_ms = record->status.created_unix_ms,
-                                            .isolation = record->status.isolation,
-                                            .hardware = record->status.hardware};
-    record->transit = (struct vm_transit){0};
-    record->want_running = record->removing = false;
-    record->trash_hours = 0;
-    record->disk = VM_DISK_KEPT;
+    vm_record_for_trash(record);
     ppn_vm_explain(&record->status, PPN_CAUSE(NONE), "%s", reason);
 }
 
@@ -120,7 +113,7 @@ static enum ppn_error write_entry(struct vm_work *work, const struct vm_replica_
     return error;
 }
 
-/* CORRUPT: the pack is missing or does not match the hash. */
+/* CORRUPT: the pack is lost for good. Other errors, such as a lack of memory, may pass. */
 static enum ppn_error create_entry(struct vm_work *work, const char *pack_path,
                                    const struct ppn_hash *hash, const char *origin)
 {
@@ -128,26 +121,42 @@ static enum ppn_error create_entry(struct vm_work *work, const char *pack_path,
     struct vm_replica_pack pack;
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error = PPN_ERROR_CORRUPT;
 
-    if (!os_file_read(pack_path, VM_REPLICA_PACK_MAX, &bytes, &size, NULL) &&
-        !vm_replica_pack_parse(ppn_slice(bytes, size), &job->replica.id, &pack, NULL) &&
-        ppn_hash_equal(&pack.hash, hash)) {
+    enum ppn_error error = os_file_read(pack_path, VM_REPLICA_PACK_MAX, &bytes, &size, NULL);
+    if (!error)
+        error = vm_replica_pack_parse(ppn_slice(bytes, size), &job->replica.id, &pack, NULL);
+
+    if (!error && ppn_hash_equal(&pack.hash, hash)) {
         job->record = pack.record;
+        job->record.config.demand.image_hash = job->replica.facts.image_hash;
         describe_entry(job, origin ? "a snapshot from before a failover, which the VM no longer has"
                                    : "a recovery point whose replica was removed or replaced");
         error = write_entry(work, &pack, origin);
+    } else if (error != PPN_ERROR_NO_MEMORY && error != PPN_ERROR_FULL) {
+        error = PPN_ERROR_CORRUPT;
     }
     free(bytes);
     return error;
 }
 
-static enum ppn_error create_with_own_pack(struct vm_work *work, const char *origin)
+/* The disk matters most, so newer settings and firmware state are better than no entry. */
+static enum ppn_error create_with_newer_pack(struct vm_work *work, const char *origin)
 {
     const struct entry_job *job = work->data;
-    char path[VM_PATH_MAX + 1];
-    vm_replica_file(work->directory, VM_REPLICA_OWN_PACK, path);
-    return create_entry(work, path, &job->replica.facts.pack_hash, origin);
+    char own[VM_PATH_MAX + 1], next[VM_PATH_MAX + 1];
+    vm_replica_file(work->directory, VM_REPLICA_OWN_PACK, own);
+    vm_replica_file(work->directory, VM_REPLICA_NEXT_PACK, next);
+
+    enum ppn_error error = create_entry(work, own, &job->replica.facts.pack_hash, origin);
+    if (error == PPN_ERROR_CORRUPT)
+        error = create_entry(work, next, &job->next_pack, origin);
+    if (error != PPN_ERROR_CORRUPT)
+        return error;
+
+    return ppn_fail(
+        &work->failure, PPN_ERROR_IO,
+        "%s stays in the replica, because the settings that it needs in the trash are unreadable",
+        job->state.name);
 }
 
 static const struct vm_recovery_point *next_point(const struct vm_recovery_points *points,
@@ -161,7 +170,7 @@ static const struct vm_recovery_point *next_point(const struct vm_recovery_point
     return NULL;
 }
 
-/* A point without a disk or any usable pack cannot be saved, and must not block a repair. */
+/* A point whose disk file is gone cannot be saved, and must not block a repair. */
 static enum ppn_error trash_point(struct vm_work *work)
 {
     struct entry_job *job = work->data;
@@ -178,20 +187,23 @@ static enum ppn_error trash_point(struct vm_work *work)
 
     enum ppn_error error = create_entry(work, path, &point->pack_hash, NULL);
     if (error == PPN_ERROR_CORRUPT)
-        error = create_with_own_pack(work, NULL);
-    return error == PPN_ERROR_CORRUPT || error == PPN_ERROR_NOT_FOUND ? PPN_OK : error;
+        error = create_with_newer_pack(work, NULL);
+    return error == PPN_ERROR_NOT_FOUND ? PPN_OK : error;
 }
 
+/* If the list is unreadable, the snapshots lose only their names. */
 static bool find_orphan(struct entry_job *job, const char *origin)
 {
     struct vm_snapshots list;
     if (vm_snapshots_read(origin, &list, NULL))
-        return false;
+        list = job->in_disk;
 
     for (const struct vm_snapshot *one = list.all; one < list.all + list.count; one++) {
         if (one->name[0] && one->state == VM_SNAPSHOT_READY &&
             vm_snapshot_ids_find(&job->wanted, &one->id) < 0 &&
             !vm_trash_link_to(&job->replica.trash, &one->id) &&
+            !vm_recovery_points_find(&job->replica.facts.points,
+                                     vm_recovery_point_name(&one->id).text) &&
             !vm_recovery_snapshot_expired(&one->id, one->name, os_clock_wall().unix_ms)) {
             job->state = *one;
             return true;
@@ -213,7 +225,7 @@ static enum ppn_error trash_orphan(struct vm_work *work)
 
         vm_move_directory(job->replica.vms_root, &links->all[i].entry, origin.directory);
         if (find_orphan(job, origin.directory))
-            return create_with_own_pack(work, origin.directory);
+            return create_with_newer_pack(work, origin.directory);
         if (vm_replica_forget_snapshots(&origin, NULL)) {
             work->failure = origin.failure;
             return origin.failure.code;
@@ -236,6 +248,11 @@ static void start_job(struct vm_script *script, enum ppn_error (*run)(struct vm_
     vm_replica_log_step(replica, "trash");
     vm_replica_fill_job(replica, &job->replica);
     job->wanted = replica->requests[0].update.wanted;
+    if (run == trash_orphan)
+        vm_snapshots_reconcile(&job->in_disk, json_object_get(script->result, "snapshots"), NULL);
+    else if (replica->received)
+        job->next_pack = replica->received->pack_hash;
+
     vm_script_work(script, &(struct vm_work){.run = run, .data = job});
 }
 
@@ -267,10 +284,13 @@ static void list_entry(struct vm_script *script)
     struct entry_job *job = script->data;
 
     vm_script_go_to(script, vm_replica_step_look);
-    if (job->created)
+    if (job->created) {
         add_instance(script, &job->record);
-    else
+    } else if (job->state.name[0]) {
+        ppn_log(PPN_LOG_WARN, "copy-failed", "vm=%s text=\"%s is lost with the replica's disk\"",
+                replica->facts.name, job->state.name);
         vm_recovery_points_remove(&replica->facts.points, job->state.name);
+    }
 }
 
 /* This is `is_vm` without the delay, because a move must not wait for the next look. */
@@ -330,7 +350,8 @@ static void start_orphan(struct vm_script *script)
 
 void vm_replica_step_trash_orphans(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_replica_step_look, start_orphan, list_entry, NULL};
+    static vm_script_step *const steps[] = {vm_replica_step_look, vm_replica_step_info,
+                                            start_orphan, list_entry, NULL};
     if (trash_lists_snapshots(script->owner))
         vm_script_call(script, steps);
 }

@@ -12,6 +12,7 @@
 #include "base/disk.h"
 #include "base/json.h"
 #include "base/number.h"
+#include "base/space.h"
 #include "base/step.h"
 #include "os/os_delete.h"
 #include "vm/host/vm_aside.h"
@@ -28,7 +29,10 @@ struct vm_unsharing {
     struct vm_scope scope;
     char aside[VM_PATH_MAX + 1]; /* that folder, should it be set aside meanwhile */
     char disk[OS_PATH_MAX];
+    struct ppn_request_id snapshot;
     struct vm_replica_tag tag;
+    struct vm_trash_links others; /* the other entries that share the file */
+    char node[PPN_NAME_MAX + 1];
     struct vm_image base;
     uint64_t total_bytes, spare_bytes;
     struct vm_checksums *checksums;
@@ -77,7 +81,26 @@ static enum ppn_error sync_and_place(struct vm_work *work, const char *path)
     return error ? error : os_directory_sync(work->directory, &work->failure);
 }
 
-/* ---- reverting a file that nothing else uses ---- */
+static enum ppn_error read_links(struct vm_work *work)
+{
+    char disk[OS_PATH_MAX];
+    work->data = malloc(sizeof(struct vm_trash_links));
+    if (!work->data)
+        return PPN_ERROR_NO_MEMORY;
+
+    vm_trash_disk_path(work->directory, disk);
+    vm_trash_links_of(work->other, disk, work->data);
+    return PPN_OK;
+}
+
+static void find_links(struct vm_script *script)
+{
+    struct vm_work work = {.run = read_links, .patient = true};
+    memcpy(work.other, script->scope->host->root, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+/* ---- reverting a file that only the trash uses ---- */
 
 static void free_leaks(struct vm_script *script)
 {
@@ -116,18 +139,48 @@ static void describe(struct vm_script *script)
             VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
 }
 
-/* If this is interrupted, the VM later lists the remaining snapshots as recovered-N. */
+/* As after a promotion, the states of the other entries become snapshots of the VM. */
+static void list_others(struct vm_script *script)
+{
+    const struct vm_unsharing *unsharing = script->owner;
+    struct vm_replica_job *job = calloc(1, sizeof(*job));
+    if (!job) {
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+
+    job->trash = unsharing->others;
+    memcpy(job->arrival_directory, script->directory, sizeof(job->arrival_directory));
+    vm_script_work(script, &(struct vm_work){.run = vm_replica_work_share_recovery_points,
+                                             .data = job,
+                                             .patient = true});
+}
+
+static bool is_needed(const struct vm_snapshots *list, const struct vm_trash_links *others,
+                      const char *tag)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (strcmp(tag, vm_replica_tag(&list->all[i].id, false).text) == 0)
+            return true;
+
+    for (const struct vm_trash_link *link = others->all; link < others->all + others->count; link++)
+        if (link->lists_snapshots || strcmp(tag, vm_replica_tag(&link->snapshot, false).text) == 0)
+            return true;
+    return false;
+}
+
+/* If this is interrupted or the list is unreadable, the VM later lists the rest as recovered-N. */
 static void delete_unlisted(struct vm_script *script)
 {
+    const struct vm_unsharing *unsharing = script->owner;
     const json_t *found = json_object_get(script->result, "snapshots");
-    struct vm_snapshot_ids listed = vm_replica_listed_snapshots(script->directory);
+    struct vm_snapshots list;
+    if (vm_snapshots_read(script->directory, &list, NULL))
+        return;
 
     for (size_t i = 0; i < json_array_size(found); i++) {
         const char *tag = ppn_json_text(json_array_get(found, i), "name");
-        uint32_t at = 0;
-        while (at < listed.count && strcmp(tag, vm_replica_tag(&listed.all[at], false).text) != 0)
-            at++;
-        if (at < listed.count)
+        if (is_needed(&list, &unsharing->others, tag))
             continue;
 
         vm_script_go_to(script, describe);
@@ -137,14 +190,93 @@ static void delete_unlisted(struct vm_script *script)
     }
 }
 
+/* Whether another entry is being restored, or may be seeding a replica. */
+static bool may_write_to_file(const struct vm_host *host, const struct vm_trash_link *link)
+{
+    const struct vm_replica *replica =
+        host->replicas ? vm_replica_find(host->replicas, &link->entry) : NULL;
+    return link->unsharing || (replica && replica->known == VM_REPLICA_EMPTY);
+}
+
 /* A file that fails its check is not written to, but its snapshot may still be readable. */
 static void try_revert(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {free_leaks, drop_bitmaps,    revert, take_file,
-                                            describe,   delete_unlisted, NULL};
-    struct stat file;
-    if (lstat(disk_of(script), &file) == 0 && file.st_nlink == 1)
-        vm_script_attempt(script, steps);
+    static vm_script_step *const steps[] = {free_leaks,  drop_bitmaps, revert,          take_file,
+                                            list_others, describe,     delete_unlisted, NULL};
+    struct vm_unsharing *unsharing = script->owner;
+    const struct vm_trash_links *links = script->data;
+    if (links->count == 0 || links->other_names > 0)
+        return;
+
+    for (const struct vm_trash_link *link = links->all; link < links->all + links->count; link++) {
+        if (ppn_request_id_equal(&link->entry, &script->scope->id))
+            continue;
+        if (may_write_to_file(script->scope->host, link))
+            return;
+        unsharing->others.all[unsharing->others.count++] = *link;
+    }
+    vm_script_attempt(script, steps);
+}
+
+/* ---- what a person can do if a copy does not fit ---- */
+
+#define LACKS "a separate copy needs %" PRIu64 " MiB more space ({other}). "
+
+static bool has_same_disk(const struct vm_script *script, const char *directory)
+{
+    return vm_replica_same_file(disk_of(script), path_in(directory, VM_REPLICA_DISK).text);
+}
+
+static bool advise_on_vm(const struct vm_script *script, uint64_t mib, struct ppn_failure *failure)
+{
+    const struct vm_unsharing *unsharing = script->owner;
+    const struct vm_host *host = script->scope->host;
+    struct vm_snapshots list;
+
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_instance *vm = host->instances[i];
+        const char *name = vm->vm.record.config.name;
+        if (!has_same_disk(script, vm->directory) || vm_snapshots_read(vm->directory, &list, NULL))
+            continue;
+
+        const struct vm_snapshot *snapshot = vm_snapshots_by_id(&list, &unsharing->snapshot);
+        if (!snapshot)
+            continue;
+
+        (void)ppn_fail_with(
+            failure, PPN_ERROR_NO_SPACE,
+            PPN_NEXT_OR(PPN_STEP(LIST_SNAPSHOTS, name), ppn_space_advice(unsharing->node).next),
+            LACKS "Instead, %srevert %s to the snapshot %s, which you can undo: {next}", mib,
+            vm->vm.record.status.state == PPN_VM_TRASHED ? "restore and " : "", name,
+            snapshot->name);
+        return true;
+    }
+    return false;
+}
+
+static bool advise_on_replica(const struct vm_script *script, uint64_t mib,
+                              struct ppn_failure *failure)
+{
+    const struct vm_unsharing *unsharing = script->owner;
+    const struct vm_replicas *replicas = script->scope->host->replicas;
+    struct vm_recovery_name point = vm_recovery_point_name(&unsharing->snapshot);
+
+    for (uint32_t i = 0; replicas && i < replicas->count; i++) {
+        const struct vm_replica *replica = replicas->all[i];
+        if (!has_same_disk(script, replica->script.directory))
+            continue;
+
+        bool listed = vm_recovery_points_find(&replica->facts.points, point.text) != NULL;
+        (void)ppn_fail_with(
+            failure, PPN_ERROR_NO_SPACE,
+            PPN_NEXT_OR(PPN_STEP(PROTECT_OFF, replica->facts.name),
+                        ppn_space_advice(unsharing->node).next),
+            LACKS
+            "It needs none if you first turn off the replica that shares this disk ({next})%s%s",
+            mib, listed ? ". Or restore the recovery point " : "", listed ? point.text : "");
+        return true;
+    }
+    return false;
 }
 
 /* ---- copying the snapshot ---- */
@@ -165,16 +297,11 @@ static void check_space(struct vm_script *script)
     if (unsharing->total_bytes < unsharing->spare_bytes)
         return;
 
-    const char *name = vm_record_of(script)->config.name;
-    vm_script_fail_with(
-        script,
-        PPN_ADVISED(
-            PPN_ERROR_NO_SPACE,
-            PPN_NEXT_OR(PPN_STEP(LIST_RECOVERY_POINTS, name), PPN_STEP(LIST_SNAPSHOTS, name)),
-            "this disk is shared, and a separate copy needs %" PRIu64
-            " MiB more free space. To return the VM itself to this state, see {next} or "
-            "{other}",
-            ((unsharing->total_bytes - unsharing->spare_bytes) >> 20) + 1));
+    uint64_t mib = ((unsharing->total_bytes - unsharing->spare_bytes) >> 20) + 1;
+    if (!advise_on_vm(script, mib, &failure) && !advise_on_replica(script, mib, &failure))
+        (void)ppn_fail_with(&failure, PPN_ERROR_NO_SPACE, ppn_space_advice(unsharing->node),
+                            "a separate copy needs %" PRIu64 " MiB more space; see {next}", mib);
+    vm_script_fail_with(script, &failure);
 }
 
 static void on_read(void *context, const struct vm_checksums_result *result,
@@ -259,7 +386,7 @@ static void copy_blocks(struct vm_script *script)
 static enum ppn_error note_gap(void *ranges, const struct vm_checksums_entry *entry)
 {
     uint32_t block = (uint32_t)entry->block;
-    if (!vm_checksum_matches(&entry->sum, &entry->sum))
+    if (vm_checksum_is_unreadable(&entry->sum))
         scrub_ranges_set(ranges, (struct scrub_range){block, block + 1, SCRUB_LOST});
     return PPN_OK;
 }
@@ -277,7 +404,9 @@ static void find_gaps(struct vm_script *script)
 {
     const struct vm_unsharing *unsharing = script->owner;
     if (unsharing->result.next_block > 0)
-        vm_script_fail(script, PPN_ERROR_NO_SPACE, "there is not enough disk space for the copy");
+        vm_script_fail_with(script,
+                            PPN_ADVISED(PPN_ERROR_NO_SPACE, ppn_space_advice(unsharing->node),
+                                        "there is not enough disk space for the copy; see {next}"));
     else
         vm_script_work(script, &(struct vm_work){.run = read_gaps, .patient = true});
 }
@@ -354,7 +483,7 @@ static void remove_scratch(const char *directory)
 static void begin(struct vm_script *script)
 {
     struct vm_unsharing *unsharing = script->owner;
-    struct vm_record *record = &vm_instance_of(script)->vm.record;
+    const struct vm_record *record = vm_record_of(script);
     struct ppn_request_id snapshot, aside = vm_aside_id(&record->id, &record->ownership);
     struct ppn_failure failure;
     int fd = -1;
@@ -363,7 +492,7 @@ static void begin(struct vm_script *script)
         return;
     }
 
-    record->trash_hours = 0; /* it must not expire during a long copy */
+    unsharing->snapshot = snapshot;
     unsharing->tag = vm_replica_tag(&snapshot, false);
     vm_trash_link_path(script->directory, &snapshot, unsharing->disk);
     vm_host_directory(script->scope->host, &aside, unsharing->aside);
@@ -385,8 +514,7 @@ static void await_space(struct vm_script *script)
 
 static void recount_snapshots(struct vm_script *script)
 {
-    if (vm_replica_listed_snapshots(script->directory).count == 0)
-        vm_instance_of(script)->snapshot_bytes = 0;
+    vm_instance_read_snapshots(vm_instance_of(script));
 }
 
 /* If the VM moves back to this machine, the entry is set aside, and the VM takes its id and folder. */
@@ -410,14 +538,15 @@ bool vm_trash_is_shared(const struct vm_host *host, const struct ppn_request_id 
 }
 
 struct vm_unsharing *vm_trash_unshare(struct vm_host *host, const struct ppn_request_id *id,
-                                      vm_done_fn *done, void *context)
+                                      const char *node, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {begin,          try_revert,        await_space,
-                                            copy_if_shared, recount_snapshots, NULL};
+    static vm_script_step *const steps[] = {
+        begin, await_space, find_links, try_revert, copy_if_shared, recount_snapshots, NULL};
     struct vm_unsharing *unsharing = calloc(1, sizeof(*unsharing));
     if (!unsharing)
         return NULL;
 
+    (void)ppn_text_copy(unsharing->node, sizeof(unsharing->node), node);
     vm_host_directory(host, id, unsharing->aside);
     vm_scope_init(&unsharing->scope, &unsharing->script, host, id, unsharing->aside, unsharing);
     unsharing->script.before_step = find_entry;

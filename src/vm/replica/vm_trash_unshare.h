@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Gives a shared entry of the trash (vm/host/vm_trash_link.h) a disk of its own. If nothing else uses
- * the file, it is reverted to the entry's snapshot, which needs no space. Otherwise the snapshot is
- * copied, while the replica or VM continues to write to the file.
+/* Gives a shared entry of the trash (vm/host/vm_trash_link.h) a disk of its own. If only the trash
+ * uses the file, it is reverted to the entry's snapshot. That needs no space, and other entries keep
+ * their links. Otherwise the snapshot is copied, while the replica or VM continues to write.
  *
  * The link goes last, so after a crash, a failure or a cancellation the entry is still shared.
  * Blocks that cannot be read become `lost` ranges in the entry's damage record. */
@@ -13,9 +13,9 @@
 
 bool vm_trash_is_shared(const struct vm_host *host, const struct ppn_request_id *id);
 
-/* `done` is called once, from the loop. NULL: out of memory. */
+/* `node` is this machine's name. `done` is called once, from the loop. NULL: out of memory. */
 struct vm_unsharing *vm_trash_unshare(struct vm_host *host, const struct ppn_request_id *id,
-                                      vm_done_fn *done, void *context);
+                                      const char *node, vm_done_fn *done, void *context);
 /* The total is an upper bound, or 0 if nothing is being copied. */
 void vm_unsharing_progress(const struct vm_unsharing *unsharing, uint64_t *done_bytes,
                            uint64_t *total_bytes);

@@ -30,17 +30,21 @@ Test(update_snapshots, a_recovery_point_reserves_nothing_but_is_kept)
     list = (struct vm_snapshots){.count = 1, .all = {{.name = "recovery-00000000"}}};
 
     cr_expect(vm_snapshots_reserve_nothing(&list));
-    cr_expect_null(vm_update_snapshot_expendable(&list));
+    cr_expect_null(vm_update_snapshot_expendable(&list, &list.all[0].id));
 }
 
 Test(update_snapshots, only_that_of_a_successful_update_is_expendable)
 {
-    cr_expect_eq(vm_update_snapshot_expendable(list_of("pup")), &list.all[1]);
-    list.reverting.bytes[0] = 1;
-    cr_expect_null(vm_update_snapshot_expendable(&list));
+    struct ppn_request_id none = {0}, verified = list_of("u")->all[0].id, earlier = verified;
+    earlier.bytes[0] = 1;
 
-    cr_expect_null(vm_update_snapshot_expendable(list_of("p")));
-    cr_expect_null(vm_update_snapshot_expendable(list_of("ur")));
+    cr_expect_eq(vm_update_snapshot_expendable(list_of("pup"), &verified), &list.all[1]);
+    list.reverting.bytes[0] = 1;
+    cr_expect_null(vm_update_snapshot_expendable(&list, &verified));
+
+    cr_expect_null(vm_update_snapshot_expendable(list_of("p"), &none));
+    cr_expect_null(vm_update_snapshot_expendable(list_of("ur"), &earlier));
+    cr_expect_null(vm_update_snapshot_expendable(list_of("u"), &earlier), "its revert has failed");
 }
 
 static bool is_short(uint64_t own_gib, uint64_t unreserved_gib, uint64_t free_gib)

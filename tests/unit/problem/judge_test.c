@@ -307,6 +307,16 @@ Test(judge, a_full_guest_gets_a_size_that_fits_its_machine_and_its_copy)
     cr_expect_str_eq(problem_value(RAISED("guest-disk-full"), "node"), "attic");
 }
 
+Test(judge, an_old_disk_in_reserved_space_is_a_warning)
+{
+    WITH(load.space.bytes[PPN_SPACE_SUPERSEDED] = 9 << 20);
+    cr_expect_null(problem_find(&list, "disk-promised", NULL));
+
+    WITH(load.disk_free_bytes = 0);
+    cr_expect_eq(RAISED("disk-promised")->advice.next.action, PPN_ACTION_LIST_TRASH);
+    cr_expect_eq(RAISED("disk-promised")->space.bytes[PPN_SPACE_SUPERSEDED], 9 << 20);
+}
+
 Test(judge, nobody_is_asked_to_make_room_on_a_dead_machine)
 {
     WITH(node.liveness = PROBLEM_DOWN, load.disk_free_bytes = 0, node.health.full = ALERT_BAD);

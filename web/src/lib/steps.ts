@@ -181,6 +181,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
 
   protect: { button: "Create a replica", dialog: "protect", right: "operate", of: "vm" },
   "protect-on": atVm("Protect"),
+  "protect-off": atVm("Replica of"),
   "protect-rented": atVm("Protect"),
   "no-sync": { button: "Turn off synchronous replication", dialog: "sync", right: "operate", of: "vm" },
   "list-copies": link("See {node}", "machines", "{node}"),
