@@ -69,8 +69,9 @@ static int64_t patience_ms(const struct enroll *enroll, const json_t *test, uint
     return (rights & PPN_RIGHT_RELAY) != 0 && !complete ? RELAY_WAIT_MS : 0;
 }
 
-/* Our node uses an address that is not advertised only after the member has proved its identity
- * there. So a machine that claims another member's id cannot redirect that member. */
+/* Our node uses an address that is not advertised only after a PING to it was answered by the member.
+ * That does not prove that the member is there: a host that forwards UDP passes too, and can then see
+ * or drop the member's encrypted packets. */
 static bool has_moved(const struct enroll *enroll, const json_t *test)
 {
     char address[OS_ENDPOINT_TEXT];

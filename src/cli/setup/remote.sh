@@ -80,9 +80,11 @@ apt_install() {
 finish_dpkg() { patiently dpkg --force-confdef --force-confold --configure -a; }
 
 # Installs only PPN's own recommendations, because those of QEMU include a desktop's libraries. PPN runs without them.
+# Like apt, it skips those of the previous version, which the owner may have removed on purpose.
 install_recommended() {
     skipped=
     for name in $(dpkg-deb --field "$folder/ppn.deb" Recommends | tr -d ,); do
+        case "$previous " in installed*" $name "*) continue ;; esac
         [ "$(dpkg-query --show -f '${db:Status-Status}' "$name" 2>/dev/null)" = installed ] ||
             apt_install "$name" || skipped="$skipped $name"
     done
@@ -101,6 +103,7 @@ step_install() { # SHA256 of the package on standard input
         echo "the package arrived incomplete" >&2
         exit 1
     fi
+    previous=$(dpkg-query --show -f '${db:Status-Status} ${Recommends}' ppn 2>/dev/null | tr -d ,)
     finish_dpkg
     patiently apt-get -q update # a source that is down may not be needed
     apt_install "$folder/ppn.deb" && install_recommended && return
