@@ -51,7 +51,7 @@ void vm_test_boot_reserve(struct vm_arrival *arrival)
     uint64_t disk_bytes = arrival->expected.record.config.demand.disk_bytes;
 
     arrival->expected.record.want_running = true;
-    arrival->expected.disk_used_bytes = disk_bytes - vm_test_boot_space(disk_bytes);
+    arrival->expected.disk_unreserved_bytes = disk_bytes - vm_test_boot_space(disk_bytes);
 }
 
 static struct ppn_instant now_of(const struct vm_test_boot *test)

@@ -404,8 +404,9 @@ static void count_expected(const struct vm_expected *expected, struct vm_host_us
 {
     const struct ppn_demand *demand = &expected->record.config.demand;
     usage->vm_count++;
-    if (demand->disk_bytes > expected->disk_used_bytes)
-        usage->disk_bytes += demand->disk_bytes - expected->disk_used_bytes;
+    uint64_t reserved = demand->disk_bytes - expected->disk_unreserved_bytes;
+    if (reserved > expected->disk_used_bytes)
+        usage->disk_bytes += reserved - expected->disk_used_bytes;
     if (!expected->record.want_running)
         return;
     usage->memory_bytes += vm_host_memory_bytes(

@@ -130,6 +130,7 @@ struct vm_damaged {
 struct vm_expected {
     struct vm_record record;
     uint64_t disk_used_bytes;
+    uint64_t disk_unreserved_bytes; /* the part of its disk that a test boot will not write */
     struct vm_arrival *arrival;
 };
 

@@ -5,6 +5,9 @@
 
 void vm_space_add(const struct vm_host *host, struct ppn_space *space)
 {
+    for (uint32_t i = 0; i < host->expected_count; i++)
+        space->bytes[PPN_SPACE_VMS] += host->expected[i]->disk_used_bytes;
+
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const struct vm_instance *instance = host->instances[i];
         const struct vm_record *record = &instance->vm.record;
