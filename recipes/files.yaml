@@ -8,7 +8,7 @@ lan: true
 ports: [445]
 address: smb
 data: /srv/folders/data
-packages: [samba, smbclient, wsdd2, avahi-daemon, btrfs-progs, python3, libmd0, python3-samba, python3-dnspython, ntfs-3g]
+packages: [samba, smbclient, wsdd2, avahi-daemon, btrfs-progs, python3, libmd0, python3-samba, python3-dnspython, ntfs-3g, wimtools, python3-unidecode]
 
 settings:
   PASSWORD: # of the user "owner"

@@ -6,6 +6,7 @@ no other gets it. So its versions follow a rename, and a reused folder name show
 """
 
 import dataclasses
+import importlib
 import itertools
 import re
 import unicodedata
@@ -136,9 +137,15 @@ def free_name(name: str, taken: Iterable[str], pattern: str = "{} ({})") -> str:
 
 
 def user_name(name: str, taken: Iterable[str]) -> str:
-    """Make a user name of a person's name."""
-    plain = re.sub("[^a-z0-9-]", "", unicodedata.normalize("NFKD", name).casefold().replace(" ", "-"))
-    return free_name(plain.lstrip("0123456789-")[:MAX_USER_LENGTH] or "person", [SAMBA_GROUP, *taken], "{}{}")
+    """Derive a user name from a name in any alphabet. A long one is cut between two words if possible."""
+    transliterate = importlib.import_module("unidecode").unidecode  # preflight runs before the packages are installed
+    latin = re.sub("['`\"@]", "", transliterate(unicodedata.normalize("NFKC", name)).lower())
+    plain = "-".join(re.findall("[a-z0-9]+", latin)).lstrip("0123456789-")
+
+    whole_words = plain[:MAX_USER_LENGTH + 1].rpartition("-")[0]
+    if len(plain) > MAX_USER_LENGTH and len(whole_words) >= MAX_USER_LENGTH // 2:
+        plain = whole_words
+    return free_name(plain[:MAX_USER_LENGTH] or "person", [SAMBA_GROUP, *taken], "{}{}")
 
 
 def character_fault(name: str) -> str:
