@@ -139,7 +139,8 @@ def free_name(name: str, taken: Iterable[str], pattern: str = "{} ({})") -> str:
 def user_name(name: str, taken: Iterable[str]) -> str:
     """Derive a user name from a name in any alphabet. A long one is cut between two words if possible."""
     transliterate = importlib.import_module("unidecode").unidecode  # preflight runs before the packages are installed
-    latin = re.sub("['`\"@]", "", transliterate(unicodedata.normalize("NFKC", name)).lower())
+    composed = unicodedata.normalize("NFKC", name.encode(errors="ignore").decode())
+    latin = re.sub("['`\"@]", "", transliterate(composed).lower())
     plain = "-".join(re.findall("[a-z0-9]+", latin)).lstrip("0123456789-")
 
     whole_words = plain[:MAX_USER_LENGTH + 1].rpartition("-")[0]

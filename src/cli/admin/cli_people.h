@@ -11,3 +11,7 @@ const json_t *cli_person_in(const json_t *people, const char *who);
 json_t *cli_person_find(struct cli *cli, const char *who, int *code);
 /* As the log has it. 0 for NULL. */
 uint64_t cli_person_id(const json_t *person);
+
+/* Cuts the first name off a list, like strsep(). A name such as "Berg, Anna" contains the separator
+ * itself, so the longest name among `people` wins. */
+char *cli_person_next(const json_t *people, char **list, char separator);

@@ -24,6 +24,21 @@ const json_t *cli_person_in(const json_t *people, const char *who)
     return count == 1 ? found : NULL;
 }
 
+char *cli_person_next(const json_t *people, char **list, char separator)
+{
+    char *name = *list + strspn(*list, " "), *end = strchrnul(name, separator);
+    for (size_t i = 0; i < json_array_size(people); i++) {
+        const char *known = cli_text(json_array_get(people, i), "name");
+        const size_t size = strlen(known);
+        if (strncmp(name, known, size) == 0 && name + size > end && (name[size] == separator || name[size] == '\0'))
+            end = name + size;
+    }
+
+    *list = *end != '\0' ? end + 1 : NULL;
+    *end = '\0';
+    return name;
+}
+
 json_t *cli_person_find(struct cli *cli, const char *who, int *code)
 {
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/people", NULL, NULL, code);

@@ -22,11 +22,11 @@ static bool is(const json_t *object, const char *key, const char *text)
 static json_t *read_rights(const json_t *status, char *text)
 {
     json_auto_t *rights = json_object();
-    for (char *name; (name = strsep(&text, ",")) != NULL;) {
-        char *right = strrchr(name, ':');
+    while (text != NULL) {
+        const char *name = cli_person_next(json_object_get(status, "people"), &text, ':');
+        const char *right = strsep(&text, ",");
         if (right == NULL)
             return NULL;
-        *right++ = '\0';
         const json_t *person = cli_person_in(json_object_get(status, "people"), name);
         if (person == NULL || !ppn_json_put(rights, cli_text(person, "id"), json_string(right)))
             return NULL;
@@ -180,7 +180,7 @@ CLI_COMMAND(cli_app, "app", "VM [ACTION [NAME] [FIELD=VALUE]...] [--wait]",
                     "instead, use FIELD=-.",
             .examples = "ppn app files\n"
                         "ppn app files password-reset anna\n"
-                        "ppn app files import-share address=//nas/documents user=admin --wait\n");
+                        "ppn app files import-share address=//nas/documents user=admin folder=Office --wait\n");
 
 static int run_logins(struct cli *cli)
 {

@@ -14,7 +14,7 @@
 enum { SPREAD_TRIES = 20 }; /* a second apart, until the app's machine knows of a person */
 
 static const char *vm;
-static json_t *typed_rights; /* by the names of people */
+static json_t *typed_rights; /* by the lists of people, as they were typed */
 
 static int find_vm(struct cli *cli)
 {
@@ -68,13 +68,41 @@ static const struct cli_option vm_option[] = {
 CLI_COMMAND(cli_folders, "folders", "[--vm VM]", "Lists the shared folders and their permissions",
             .run = run_folders, .options = vm_option, .examples = "ppn folders\n");
 
+static int put_once(struct cli *cli, json_t *rights, const char *who, const char *right)
+{
+    if (who[0] == '\0' || json_object_get(rights, who) != NULL || !ppn_json_put(rights, who, json_string(right)))
+        return cli_usage(cli, "--%s: name each person once, like anna,ben", right);
+    return CLI_OK;
+}
+
+/* Gives the rights by name. Only the pool's people tell whether a comma separates two names. */
+static int split_lists(struct cli *cli, json_t *by_name)
+{
+    int code = CLI_OK;
+    json_auto_t *answer = json_object_size(typed_rights) > 0 ? cli_call(cli, API_GET, "/v1/people", NULL, NULL, &code) : NULL;
+
+    for (void *at = json_object_iter(typed_rights); code == CLI_OK && at != NULL;
+         at = json_object_iter_next(typed_rights, at)) {
+        json_t *right = json_object_iter_value(at);
+        char *list = strdup(json_object_iter_key(at));
+        if (list == NULL)
+            return cli_fail(cli, PPN_ERROR_NO_MEMORY, CLI_NO_ADVICE, "out of memory");
+
+        for (char *rest = list; code == CLI_OK && rest != NULL;)
+            code = put_once(cli, by_name, cli_person_next(json_object_get(answer, "people"), &rest, ','), json_string_value(right));
+        free(list);
+    }
+    return code;
+}
+
 /* Sets the field "rights", and collects those who get a right but lack the app. */
 static int find_people(struct cli *cli, const json_t *status, json_t *lacking)
 {
     json_auto_t *rights = json_object();
-    int code = CLI_OK;
-    for (void *at = json_object_iter(typed_rights); at != NULL;
-         at = json_object_iter_next(typed_rights, at)) {
+    json_auto_t *by_name = json_object();
+    int code = split_lists(cli, by_name);
+    for (void *at = json_object_iter(by_name); code == CLI_OK && at != NULL;
+         at = json_object_iter_next(by_name, at)) {
         json_auto_t *person = cli_person_find(cli, json_object_iter_key(at), &code);
         json_t *right = json_object_iter_value(at);
         const char *id = cli_text(person, "id");
@@ -160,13 +188,7 @@ static int run_folder(struct cli *cli)
 
 static int take_people(const struct cli_arg *arg)
 {
-    for (char *rest = arg->value, *name; (name = strsep(&rest, ",")) != NULL;) {
-        name += strspn(name, " ");
-        if (name[0] == '\0' || json_object_get(typed_rights, name) != NULL ||
-            !ppn_json_put(typed_rights, name, json_string(arg->name)))
-            return cli_usage(arg->cli, "--%s: name each person once, like anna,ben", arg->name);
-    }
-    return CLI_OK;
+    return put_once(arg->cli, typed_rights, arg->value, arg->name);
 }
 
 #define PEOPLE .take = take_people, .object = &typed_rights, .complete = "/v1/people"

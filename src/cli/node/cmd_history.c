@@ -17,7 +17,7 @@ static void add_row(struct cli_table *table, const json_t *entry)
 {
     const char *via = cli_text(entry, "via"), *who = cli_text(entry, "who");
     const json_t *error = json_object_get(entry, "error");
-    const char *message = cli_text(error, "message");
+    const char *message = cli_text(error, "message"), *note = cli_text(entry, "note");
     time_t seconds = (time_t)(cli_number(entry, "time_unix_ms", 0) / 1000);
     char when[CLI_TEXT_MAX] = "";
     struct tm parts;
@@ -35,8 +35,8 @@ static void add_row(struct cli_table *table, const json_t *entry)
     cli_cell(table, CLI_BOLD, "%s", cli_text(entry, "subject"));
     cli_cell(table, colour_of(cli_text(entry, "result")), "%s", cli_text(entry, "result"));
     if (message[0] == '\0')
-        message = error != NULL ? cli_text(error, "code") : cli_text(entry, "note");
-    cli_cell(table, CLI_DIM, "%s", message);
+        message = cli_text(error, "code");
+    cli_cell(table, CLI_DIM, "%s%s%s", message, message[0] != '\0' && note[0] != '\0' ? ": " : "", note);
 }
 
 static void print_history(const struct cli *cli, const json_t *answer)

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "input/file_name.h"
+#include "input/text.h"
 
 enum { NODE_ID_BYTES = 4 /* of the node's id, in the id of an entry */ };
 
@@ -19,10 +21,15 @@ static const char *const results[] = {[HISTORY_RUNNING] = "running",
 
 void history_text(char *to, size_t capacity, const char *from)
 {
-    size_t size = 0;
-    for (; from != NULL && from[size] != '\0' && size + 1 < capacity; size++)
-        to[size] = (char)(from[size] >= ' ' && from[size] <= '~' ? from[size] : '?');
-    to[size] = '\0';
+    struct ppn_slice text = input_string(from != NULL ? from : "");
+    if (text.size >= capacity) {
+        text.size = capacity - 1;
+        while (text.size > 1 && (text.data[text.size] & 0xc0) == 0x80) /* inside a character */
+            text.size--;
+    }
+
+    (void)input_copy(to, capacity, text);
+    input_clean(to);
 }
 
 static const char *or_null(const char *text)

@@ -35,7 +35,8 @@ struct history_entry {
     char task[PPN_UUID_TEXT];           /* or "" */
 };
 
-/* Copies what fits. All but printable ASCII becomes '?'. NULL counts as "". */
+/* Copies the characters that fit. Control characters, those that reverse text, and bytes that are
+ * not UTF-8 become '?'. NULL counts as "". */
 void history_text(char *to, size_t capacity, const char *from);
 
 /* `stored_on` gives the entry its id and the field "on". NULL: out of memory. */

@@ -11,7 +11,9 @@
 #include "base/features.h"
 #include "base/json.h"
 #include "daemon/api/history.h"
+#include "daemon/api/history_app.h"
 #include "daemon/api/views.h"
+#include "devices/people/people.h"
 #include "node/api/survey.h"
 #include "node/pool/flows.h"
 #include "node/vms/directory.h"
@@ -109,10 +111,15 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
     struct api_vm_ref ref = {.is_id = true};
     struct node_vm vm;
     struct node_device device;
+    struct person person;
     if (starts(pattern, "backup-places"))
         return;
     if (starts(pattern, "devices/") && node_device_by_id(flows->pool, name, &device))
         name = device.name;
+    else if (starts(pattern, "people/") && people_find(flows->shared, people_id_parse(name), &person))
+        name = person.name;
+    else if (strcmp(pattern, "people") == 0)
+        name = ppn_json_text(body, "name");
     else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(ppn_json_text(body, "name")))
         name = ppn_json_text(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
@@ -129,6 +136,19 @@ static void describe_sync(const json_t *body, struct history_entry *entry)
     if (json_is_boolean(sync))
         history_text(entry->note, sizeof(entry->note),
                      json_is_true(sync) ? "copy every save" : "do not copy every save");
+}
+
+/* The history is stored unencrypted, so it must not name what is inside an encrypted VM. */
+static bool may_name_contents(const struct node_flows *flows, const char *name_or_id)
+{
+    struct ppn_failure failure;
+    struct api_vm_ref ref;
+    struct node_vm vm;
+    if (api_vm_ref_parse(name_or_id, &ref, &failure) != PPN_OK)
+        return false;
+
+    const enum ppn_error error = ref.is_id ? node_vm_by_id(flows->directory, &ref.id, &vm) : node_vm_by_name(flows->directory, name_or_id, &vm);
+    return error == PPN_OK && !vm.info.config.demand.encrypted && !ppn_config_sealed(&vm.info.config);
 }
 
 static void on_slow(void *context)
@@ -161,6 +181,8 @@ void *node_requests_began(void *context, const struct api_request *request)
                              : node_member_name(flows->pool, &asker.member, scratch));
     name_subject(flows, request, body, &model.entry);
     describe_sync(body, &model.entry);
+    if (action == named && may_name_contents(flows, api_request_segment(request, 0)))
+        history_describe_app_action(flows->shared, json_object_get(body, "fields"), &model.entry);
     struct note *note =
         json_is_true(json_object_get(body, "dry_run")) ? NULL : add_note(flows->requests, &model);
     json_decref(body);
@@ -272,7 +294,7 @@ static void describe_signed(struct note *note)
 
 /* Records an error. Its text is left out if it may quote the body: for bad input, and for routes
  * such as backup repositories and alert channels, whose addresses hold passwords. An app may
- * also name its files and people, which only the owner may see. */
+ * also name its files, which only the owner may see. */
 static void describe_error(struct note *note, const json_t *error)
 {
     static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};
@@ -302,6 +324,12 @@ static void describe_success(struct note *note, const json_t *answer)
         history_text(note->entry.subject, sizeof(note->entry.subject), node);
 }
 
+/* Browsing in an app takes an action for each click, which would flood the history. */
+static bool only_read(const struct note *note, const json_t *answer)
+{
+    return strcmp(note->pattern, APP_ACTION) == 0 && json_is_true(json_object_get(answer, "read_only"));
+}
+
 static void conclude(struct note *note, const struct api_outcome *outcome)
 {
     const struct ppn_slice line = outcome->last_line;
@@ -316,7 +344,7 @@ static void conclude(struct note *note, const struct api_outcome *outcome)
         write_note(note, HISTORY_UNKNOWN);
     } else if (outcome->status != HTTP_OK) {
         write_note(note, HISTORY_FAILED);
-    } else if (!report_actor_to_tasks(note, answer)) {
+    } else if (!only_read(note, answer) && !report_actor_to_tasks(note, answer)) {
         describe_success(note, answer);
         write_note(note, HISTORY_DONE);
     }

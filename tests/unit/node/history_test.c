@@ -60,6 +60,16 @@ Test(history, any_text_makes_an_entry_that_reads_back)
     }
 }
 
+Test(history, names_keep_their_letters_and_are_cut_between_them)
+{
+    char text[PPN_NAME_MAX + 1];
+    history_text(text, sizeof(text), "Jörg Ольга 王\n\xff");
+    cr_assert_str_eq(text, "Jörg Ольга 王??");
+
+    history_text(text, sizeof("Оль") + 1, "Ольга");
+    cr_assert_str_eq(text, "Оль");
+}
+
 Test(history, two_consoles_that_are_refused_for_a_day_are_noted_once_each)
 {
     static struct history_sessions visits;

@@ -10,7 +10,7 @@ import { usePool } from "../../store/live";
 import { mergeHistory } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Empty, ErrorNote, Loading, Note, Page, Prose, Search, Tabs, TaskProgress } from "../../ui";
-import { actor, byDay, entryText, failureText, RESULTS } from "./words";
+import { actionText, actor, byDay, entryText, failureText, RESULTS } from "./words";
 import "./activity.css";
 
 const PAGE_ENTRIES = 100;
@@ -50,7 +50,7 @@ function Entry({ entry }: { entry: HistoryEntry }) {
     <li>
       <time dateTime={new Date(entry.time_unix_ms).toISOString()}>{clock(entry.time_unix_ms)}</time>
       <div>
-        {capital(entry.action)} <strong>{entry.subject}</strong>
+        {capital(actionText(entry))} <strong dir="auto">{entry.subject}</strong>
         <span class="hint">{actor(entry.who, entry.via, entry.node)}</span>
         {entry.note && <span class="hint">{entry.note}</span>}
         {why && (

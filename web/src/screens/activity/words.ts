@@ -28,8 +28,12 @@ const CAUSES: Partial<Record<string, string>> = {
 export const failureText = ({ error }: HistoryEntry): string | undefined =>
   error && (error.message ?? CAUSES[error.code] ?? `Error: ${error.code.replaceAll("_", " ")}`);
 
+/** What stands before the subject. The action "app folder-change" becomes "folder change in". */
+export const actionText = ({ action }: HistoryEntry): string =>
+  action.startsWith("app ") ? `${action.slice("app ".length).replaceAll(/[-_]/g, " ")} in` : action;
+
 export const entryText = (entry: HistoryEntry): string =>
-  [entry.action, entry.subject, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
+  [entry.action, actionText(entry), entry.subject, entry.note, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
 
 export function dayName(unixMs: number, now: number): string {
   const day = (time: number) => new Date(time).toDateString();

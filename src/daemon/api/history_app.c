@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/history_app.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "devices/people/people.h"
+
+#define MORE ", ..."
+
+/* Appends "LABEL: VALUE". False: the note is full, and ends with MORE instead. */
+static bool append(struct history_entry *entry, const char *label, const char *value)
+{
+    char part[sizeof(entry->note)];
+    const size_t used = strlen(entry->note), left = sizeof(entry->note) - used;
+    if (value[0] == '\0')
+        return true;
+
+    const int size = snprintf(part, sizeof(part), "%s%s%s%s", used > 0 ? ", " : "", label,
+                              label[0] != '\0' ? ": " : "", value);
+    const bool fits = size > 0 && (size_t)size + sizeof(MORE) <= left;
+    history_text(entry->note + used, left, fits || used == 0 ? part : MORE);
+    return fits;
+}
+
+void history_describe_app_action(const struct node_shared *shared, const json_t *fields,
+                                 struct history_entry *entry)
+{
+    json_t *rights = json_object_get(fields, "rights");
+    bool fits = append(entry, "", ppn_json_text(fields, "name")) &&
+                append(entry, "folder", ppn_json_text(fields, "folder")) &&
+                append(entry, "new name", ppn_json_text(fields, "new_name")) &&
+                append(entry, "everyone", ppn_json_text(fields, "everyone"));
+
+    for (void *at = json_object_iter(rights); fits && at != NULL;
+         at = json_object_iter_next(rights, at)) {
+        const char *id = json_object_iter_key(at);
+        struct person person;
+        const bool is_known = people_find(shared, people_id_parse(id), &person);
+        fits = append(entry, is_known ? person.name : id, ppn_json_text(rights, id));
+    }
+}
