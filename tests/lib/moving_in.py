@@ -58,7 +58,7 @@ def copy(is_new):
     rows = journal.Journal("crash")
     try:
         transfer.Transfer(job, rows, Directory(), lambda: None).run()
-        return [(failure["path"], failure["code"]) for failure in rows.failures(0, 10)]
+        return [(failure["path"], failure["code"]) for failure in rows.page("failure", 0, 10)]
     finally:
         rows.close()
 
@@ -95,7 +95,9 @@ def crashes():
         before = tree(TARGET)
         for name in before:
             (TARGET / name).unlink()
-        assert copy(is_new=step % 2) == []
+        missing = copy(is_new=step % 2)
+        assert set(missing) <= {(name, "missing-here") for name in before}, step  # some may be compared already
+        assert not step % 2 or len(missing) == len(before), step
         assert sorted([*before.items(), *tree(TARGET).items()]) == sorted(tree(SOURCE).items()), step
         assert {path.owner() for path in [TARGET, *TARGET.rglob("*")]} == {"files"}, step
     assert step > 20

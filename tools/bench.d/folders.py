@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import folders_import
 from common import MIB, report, results
 
 FILES, DIRECTORIES, VERSIONS = 10000, 20, 30
@@ -103,6 +104,7 @@ def main() -> int:
     compare("writing", write)
     measure_room(options.login, chance, paths, empty)
     compare("listing", list_all)
+    folders_import.measure(options.login)
     if options.json:
         print(json.dumps({"schema": 1, "bench": "folders", "results": results}))
     return 0 if all(result["holds"] for result in results) else 1

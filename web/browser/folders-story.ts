@@ -94,13 +94,20 @@ async function moveIn(page: Page): Promise<void> {
   await dialog.getByLabel("Address").fill(`\\\\${NAS}\\archive`);
   await dialog.getByLabel("User name").fill("anna");
   await dialog.getByLabel("Password").fill("wrong");
+  assert.equal(await dialog.locator("select:invalid").count(), 1, "a destination is preselected");
+  await dialog.getByLabel("Destination folder").selectOption({ label: "Shared (everyone can read it)" });
   await button(dialog, "Copy from a NAS").click();
   assert.match(await dialog.getByRole("alert").innerText(), /password/);
   await pictures(page, "move-in");
   await dialog.getByLabel("Password").fill("secret");
   await confirm(page, "Copy from a NAS");
-  await page.getByText("Done, with errors").waitFor();
-  await button(page, "Show 1 failure").click();
+  await page.getByText("Done, with differences").waitFor();
+  await page.getByText("Do not switch off the NAS yet.").waitFor();
+  await pictures(page, "account");
+  await button(page, "Show 1 note").click();
+  await dialog.getByText("#recycle").waitFor();
+  await confirm(page, "Close");
+  await button(page, "Show 1 difference").click();
   await dialog.getByText("locked.xlsx").waitFor();
   await pictures(page, "failures");
   await confirm(page, "Close");
@@ -110,6 +117,14 @@ async function moveIn(page: Page): Promise<void> {
   await button(card(page, "Import files"), /^Copy again/).click();
   await confirm(page, /^Copy again/);
   await until("the last change has come", async () => (await smb("owner", "Shared", "get late.txt -")).includes("the last change"));
+
+  const warning = page.getByText("An import is incomplete").first();
+  await go(page, "Home");
+  await warning.waitFor();
+  await pictures(page, "import-warning");
+  await go(page, "Folders");
+  await button(card(page, "Import files"), /^Forget/).click();
+  await confirm(page, /^Forget/);
 }
 
 async function addPerson(page: Page, name: string): Promise<void> {
@@ -141,6 +156,15 @@ async function folders(page: Page): Promise<void> {
   await pictures(page, "person");
   assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
   assert.match(await smb("Ben", "payroll", "put - more.txt"), /ACCESS_DENIED/);
+}
+
+async function anyAlphabet(page: Page): Promise<void> {
+  await addPerson(page, "Ольга");
+  assert.match(noted("Ольга"), /^olga%/);
+  await go(page, "Activity");
+  await page.getByText("Add person Ольга").waitFor();
+  await page.getByText("payroll, Ben: read").waitFor();
+  await pictures(page, "activity");
 }
 
 async function employee(page: Page, here: Visit): Promise<void> {
@@ -247,6 +271,7 @@ const STEPS: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>>
   anna: (page) => addPerson(page, "Anna"),
   ben: (page) => addPerson(page, "Ben"),
   folders,
+  "any-alphabet": anyAlphabet,
   employee,
   "back-up": backUp,
   "put-back": putBack,

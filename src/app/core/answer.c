@@ -29,21 +29,23 @@ static const struct key
                     ONE("rights", rights_keys), LIST("facts", fact_keys), WORDS("actions"), {0}},
     choice_keys[] = {MUST("value", TEXT), MAY("label", TEXT), {0}},
     field_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("required", FLAG),
-                    MAY("help", TEXT), MAY("default", SCALAR), LIST("choices", choice_keys), {0}},
+                    MAY("help", TEXT), MAY("default", SCALAR), LIST("choices", choice_keys),
+                    MAY("choose", FLAG), {0}},
     action_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("help", TEXT), MAY("kind", WORD),
                      MAY("entry", FLAG), MAY("danger", FLAG), MAY("people", FLAG),
                      LIST("fields", field_keys), {0}},
     failure_keys[] = {MUST("path", TEXT), MAY("code", TEXT), MAY("message", TEXT), {0}},
     job_keys[] = {MUST("name", TEXT), MUST("state", WORD), MAY("label", TEXT), MAY("done", COUNT),
                   MAY("total", COUNT), MAY("unit", WORD), MAY("message", TEXT), LIST("facts", fact_keys),
-                  MAY("failure_count", COUNT), LIST("failures", failure_keys), WORDS("actions"), {0}},
+                  MAY("failure_count", COUNT), LIST("failures", failure_keys), WORDS("actions"),
+                  MAY("note_count", COUNT), {0}},
     problem_keys[] = {MUST("code", WORD), MUST("severity", WORD), MUST("message", TEXT),
                       MAY("action", TEXT), {0}},
     status_keys[] = {LIST("facts", fact_keys), LIST("entries", entry_keys), LIST("actions", action_keys),
                      LIST("jobs", job_keys), LIST("problems", problem_keys), {0}},
     error_keys[] = {MAY("code", WORD), MUST("message", TEXT), MAY("field", TEXT), {0}},
     result_keys[] = {MAY("message", TEXT), ONE("error", error_keys), LIST("failures", failure_keys),
-                     MAY("*", SCALAR), {0}};
+                     LIST("notes", failure_keys), MAY("*", SCALAR), {0}};
 // clang-format on
 
 bool app_word_valid(const char *text)

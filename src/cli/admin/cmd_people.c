@@ -30,7 +30,8 @@ char *cli_person_next(const json_t *people, char **list, char separator)
     for (size_t i = 0; i < json_array_size(people); i++) {
         const char *known = cli_text(json_array_get(people, i), "name");
         const size_t size = strlen(known);
-        if (strncmp(name, known, size) == 0 && name + size > end && (name[size] == separator || name[size] == '\0'))
+        if (strncmp(name, known, size) == 0 && name + size > end &&
+            (name[size] == separator || name[size] == '\0'))
             end = name + size;
     }
 

@@ -108,6 +108,10 @@ void app_print_result(const json_t *result)
     long long all = cli_number(result, "failure_count", 0);
     if (all > (long long)json_array_size(json_object_get(result, "failures")))
         print_line("  %lld have failed in all", all);
+
+    const json_t *note;
+    for (size_t i = 0; (note = item(result, "notes", i)) != NULL; i++)
+        print_line("  note: %s: %s", cli_text(note, "path"), cli_text(note, "message"));
 }
 
 void app_print_jobs(const json_t *status)
@@ -153,7 +157,9 @@ void app_print_logins(const json_t *logins)
 {
     for (size_t i = 0; i < json_array_size(logins); i++) {
         const json_t *login = json_array_get(logins, i);
-        print_line("  user %s, %s%s", cli_text(login, "user"),
+        const char *name = cli_text(login, "name");
+        print_line("  %s%suser %s, %s%s", name, name[0] != '\0' ? ": " : "",
+                   cli_text(login, "user"),
                    cli_flag(login, "changed") ? "who has changed the password" : "password ",
                    cli_text(login, "password"));
     }

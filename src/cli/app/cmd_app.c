@@ -173,14 +173,16 @@ static const struct cli_option options[] = {
     CLI_YES_OPTION(&yes),
     {0}};
 
-CLI_COMMAND(cli_app, "app", "VM [ACTION [NAME] [FIELD=VALUE]...] [--wait]",
-            "Shows an app's status, jobs and actions, or runs an action", .run = run_app,
-            .options = options, .arguments = {1, CLI_MANY, "/v1/vms"},
-            .note = "You are prompted for secret fields. To read a secret from standard input "
-                    "instead, use FIELD=-.",
-            .examples = "ppn app files\n"
-                        "ppn app files password-reset anna\n"
-                        "ppn app files import-share address=//nas/documents user=admin folder=Office --wait\n");
+CLI_COMMAND(
+    cli_app, "app", "VM [ACTION [NAME] [FIELD=VALUE]...] [--wait]",
+    "Shows an app's status, jobs and actions, or runs an action", .run = run_app,
+    .options = options, .arguments = {1, CLI_MANY, "/v1/vms"},
+    .note = "You are prompted for secret fields. To read a secret from standard input "
+            "instead, use FIELD=-.",
+    .examples =
+        "ppn app files\n"
+        "ppn app files password-reset anna\n"
+        "ppn app files import-share address=//nas/documents user=admin folder=Office --wait\n");
 
 static int run_logins(struct cli *cli)
 {

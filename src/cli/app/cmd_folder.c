@@ -70,7 +70,8 @@ CLI_COMMAND(cli_folders, "folders", "[--vm VM]", "Lists the shared folders and t
 
 static int put_once(struct cli *cli, json_t *rights, const char *who, const char *right)
 {
-    if (who[0] == '\0' || json_object_get(rights, who) != NULL || !ppn_json_put(rights, who, json_string(right)))
+    if (who[0] == '\0' || json_object_get(rights, who) != NULL ||
+        !ppn_json_put(rights, who, json_string(right)))
         return cli_usage(cli, "--%s: name each person once, like anna,ben", right);
     return CLI_OK;
 }
@@ -79,7 +80,9 @@ static int put_once(struct cli *cli, json_t *rights, const char *who, const char
 static int split_lists(struct cli *cli, json_t *by_name)
 {
     int code = CLI_OK;
-    json_auto_t *answer = json_object_size(typed_rights) > 0 ? cli_call(cli, API_GET, "/v1/people", NULL, NULL, &code) : NULL;
+    json_auto_t *answer = json_object_size(typed_rights) > 0
+                              ? cli_call(cli, API_GET, "/v1/people", NULL, NULL, &code)
+                              : NULL;
 
     for (void *at = json_object_iter(typed_rights); code == CLI_OK && at != NULL;
          at = json_object_iter_next(typed_rights, at)) {
@@ -89,7 +92,9 @@ static int split_lists(struct cli *cli, json_t *by_name)
             return cli_fail(cli, PPN_ERROR_NO_MEMORY, CLI_NO_ADVICE, "out of memory");
 
         for (char *rest = list; code == CLI_OK && rest != NULL;)
-            code = put_once(cli, by_name, cli_person_next(json_object_get(answer, "people"), &rest, ','), json_string_value(right));
+            code = put_once(cli, by_name,
+                            cli_person_next(json_object_get(answer, "people"), &rest, ','),
+                            json_string_value(right));
         free(list);
     }
     return code;

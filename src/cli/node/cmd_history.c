@@ -36,7 +36,8 @@ static void add_row(struct cli_table *table, const json_t *entry)
     cli_cell(table, colour_of(cli_text(entry, "result")), "%s", cli_text(entry, "result"));
     if (message[0] == '\0')
         message = cli_text(error, "code");
-    cli_cell(table, CLI_DIM, "%s%s%s", message, message[0] != '\0' && note[0] != '\0' ? ": " : "", note);
+    cli_cell(table, CLI_DIM, "%s%s%s", message, message[0] != '\0' && note[0] != '\0' ? ": " : "",
+             note);
 }
 
 static void print_history(const struct cli *cli, const json_t *answer)

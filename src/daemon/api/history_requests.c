@@ -116,7 +116,8 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
         return;
     if (starts(pattern, "devices/") && node_device_by_id(flows->pool, name, &device))
         name = device.name;
-    else if (starts(pattern, "people/") && people_find(flows->shared, people_id_parse(name), &person))
+    else if (starts(pattern, "people/") &&
+             people_find(flows->shared, people_id_parse(name), &person))
         name = person.name;
     else if (strcmp(pattern, "people") == 0)
         name = ppn_json_text(body, "name");
@@ -147,8 +148,10 @@ static bool may_name_contents(const struct node_flows *flows, const char *name_o
     if (api_vm_ref_parse(name_or_id, &ref, &failure) != PPN_OK)
         return false;
 
-    const enum ppn_error error = ref.is_id ? node_vm_by_id(flows->directory, &ref.id, &vm) : node_vm_by_name(flows->directory, name_or_id, &vm);
-    return error == PPN_OK && !vm.info.config.demand.encrypted && !ppn_config_sealed(&vm.info.config);
+    const enum ppn_error error = ref.is_id ? node_vm_by_id(flows->directory, &ref.id, &vm)
+                                           : node_vm_by_name(flows->directory, name_or_id, &vm);
+    return error == PPN_OK && !vm.info.config.demand.encrypted &&
+           !ppn_config_sealed(&vm.info.config);
 }
 
 static void on_slow(void *context)
@@ -327,7 +330,8 @@ static void describe_success(struct note *note, const json_t *answer)
 /* Browsing in an app takes an action for each click, which would flood the history. */
 static bool only_read(const struct note *note, const json_t *answer)
 {
-    return strcmp(note->pattern, APP_ACTION) == 0 && json_is_true(json_object_get(answer, "read_only"));
+    return strcmp(note->pattern, APP_ACTION) == 0 &&
+           json_is_true(json_object_get(answer, "read_only"));
 }
 
 static void conclude(struct note *note, const struct api_outcome *outcome)

@@ -56,16 +56,19 @@ export function TextField({ label, hint, onInput, rows, type = "text", ...rest }
 }
 
 interface SelectProps<T> extends Labelled {
+  /** Shown while the value is empty. The form then cannot be submitted. */
+  prompt?: string;
   value: T;
   options: readonly (readonly [value: T, text: string])[];
   onChange: (value: T) => void;
 }
 
-export function Select<T extends string>({ label, hint, value, options, onChange }: SelectProps<T>) {
+export function Select<T extends string>({ label, hint, value, options, prompt, onChange }: SelectProps<T>) {
   return (
     <Field label={label} hint={hint}>
       {(ids) => (
-        <select {...ids} value={value} onChange={(event) => onChange(event.currentTarget.value as T)}>
+        <select {...ids} value={value} required={prompt !== undefined} onChange={(event) => onChange(event.currentTarget.value as T)}>
+          {prompt !== undefined && <option value="">{prompt}</option>}
           {options.map(([option, text]) => (
             <option key={option} value={option}>
               {text}

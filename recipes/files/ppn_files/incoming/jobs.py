@@ -2,14 +2,17 @@
 """Moving in: the actions, the status and the problems. worker.py has a job's states, and transfer.py its rules."""
 
 import contextlib
+import functools
 import hashlib
 import json
+import sqlite3
 import time
 
-from .. import common, folders, volume
+from .. import common, folders, store, volume
 from ..common import Action, Command, Json, Refused, Request, Status, fact, field
-from . import journal, names, usb, worker, writer
-from .source import Unavailable
+from . import journal, names, usb, verdict, worker, writer
+from .source import MISSING, Unavailable
+from .verdict import counted
 
 JOBS_MAX = 64
 FAILURES_IN_STATUS = 10
@@ -17,15 +20,18 @@ FAILURES_IN_ANSWER = 200
 STALLED_SECONDS = 600  # longer than the restart of a NAS
 
 
-def queue(job: Json) -> Json:
+def queue(job: Json, reread: bool = False, bin_outdated: bool = False, copy_missing: bool = False) -> Json:
     """Have a job look for all that is new. Its source is tried first, so that a mistake is told at once."""
     try:
         worker.need_folder(job)
         with worker.open_source(job):
             job.update(state="waiting", cause="", is_new=True, done=0, total=0, seen=0, copied=0, renamed=0,
-                       alive_at=int(time.time()))
+                       alive_at=int(time.time()), reread=reread, is_comparing=False)
     except Unavailable as away:
         raise Refused("not_found", str(away), "disk" if "disk" in job["source"] else "address") from None
+
+    with contextlib.closing(journal.Journal(job["name"])) as rows:
+        rows.choose(bin_outdated, copy_missing)
     return {"message": "The import has started. People can keep working while it runs.", "job": job["name"]}
 
 
@@ -44,7 +50,11 @@ def start(request: Request, job: Json) -> Json:
                 raise Refused("conflict", f"The limit is {JOBS_MAX} imports. Choose Forget for a finished one.")
             journal.remove(job["name"])
         jobs[job["name"]] = job
-        return queue(job)
+        answer = queue(job)
+
+    if not request.text("folder", ""):  # forms always ask, but scripts rely on this default
+        answer["message"] += f" You named no folder, so the files go to {common.SHARED.name}."
+    return answer
 
 
 def from_share(request: Request) -> Json:
@@ -72,10 +82,14 @@ def named(jobs: dict[str, Json], request: Request) -> Json:
     return jobs[request.text("name")]
 
 
-def repeat(request: Request) -> Json:
+def repeat(request: Request, **choices: bool) -> Json:
     """Fetch what has changed, and what could not be taken."""
+    reread = request.fields.get("contents") or False
+    if not isinstance(reread, bool):
+        raise Refused("invalid", 'The field "contents" must be true or false.', "contents")
+
     with worker.paused() as jobs:
-        return queue(named(jobs, request))
+        return queue(named(jobs, request), reread, **choices)
 
 
 def stop(request: Request) -> Json:
@@ -98,96 +112,137 @@ def forget(request: Request) -> Json:
     return {"message": "The import was removed from the list. The copied files are kept."}
 
 
-def failures_of(job: Json, offset: int, limit: int) -> Json:
-    """Count a job's failures, and describe some."""
-    if not job["is_new"]:
-        with contextlib.closing(journal.Journal(job["name"])) as rows:
-            return {"failure_count": rows.count("failure IS NOT NULL"), "failures": rows.failures(offset, limit)}
-    return {"failure_count": 0, "failures": []}
+def tally(job: Json, column: journal.Column = "failure") -> dict[str, int]:
+    """Count a job's failures or notes by their codes."""
+    with contextlib.closing(journal.Journal(job["name"])) as rows:
+        return {} if job["is_new"] else rows.tally(column)
 
 
-def failures(request: Request) -> Json:
-    """List the next of the files that were not taken."""
+def page(job: Json, column: journal.Column, offset: int, limit: int) -> list[Json]:
+    """Describe some of a job's failures or notes."""
+    with contextlib.closing(journal.Journal(job["name"])) as rows:
+        return [] if job["is_new"] else rows.page(column, offset, limit)
+
+
+def list_items(column: journal.Column, request: Request) -> Json:
+    """List the next failures or notes."""
     offset = str(request.fields.get("offset") or 0)
     if not offset.isdecimal() or len(offset) > 12:
         raise Refused("invalid", "The offset must be a number, 0 or greater.", "offset")
-    page = failures_of(named(worker.load_jobs(), request), int(offset), FAILURES_IN_ANSWER)
-    return {"message": skipped(page["failure_count"]), **page}
+
+    job = named(worker.load_jobs(), request)
+    counts = tally(job, column)
+    return {"message": verdict.summary(counts) or "The list is empty.", f"{column}_count": sum(counts.values()),
+            f"{column}s": page(job, column, int(offset), FAILURES_IN_ANSWER), "read_only": True}
 
 
-def files(count: int) -> str:
-    """Put a number of files into words."""
-    return "1 file" if count == 1 else f"{count:,} files"
-
-
-def skipped(count: int) -> str:
-    """Say how many files were not copied."""
-    return f"{files(count)} {'was' if count == 1 else 'were'} skipped."
-
-
-def message(job: Json, failure_count: int) -> str:
-    """Say how far a job is, or what holds it up."""
-    if job["state"] == "done":
-        rest = skipped(failure_count) if failure_count else "Nothing is left to copy."
-        return f"Copied {files(job['copied'])}. {rest}"
+def progress(job: Json) -> str:
+    """Say how far an unfinished job is, or what holds it up."""
     if job["state"] == "running":
-        return f"Copying: {files(job['copied'])} so far." if job["total"] else f"Counting: {files(job['seen'])} so far."
+        if job.get("is_comparing"):
+            return f"Comparing the folder with the {job['origin']}."
+        verb, count = ("Copying", job["copied"]) if job["total"] else ("Counting", job["seen"])
+        return f"{verb}: {counted(count, 'file')} so far."
     if job["state"] == "stopped":
         return "The import was stopped. Choose Copy again to resume."
     return str(job["reason"]) if job["state"] == "failed" or job["cause"] else "The import is queued."
 
 
-def describe(job: Json, folder: str) -> Json:
-    """Describe a job, without its login."""
-    failed = failures_of(job, 0, FAILURES_IN_STATUS)
+def facts_of(job: Json) -> list[Json]:
+    """Give a job's numbers."""
     facts = [fact("files", "Files copied", "number", job["copied"])]
+    if verdict.was_compared(job):
+        facts += [fact("source-files", "Files at the source", "number", job["account"]["files"]),
+                  fact("source-bytes", "Size at the source", "bytes", job["account"]["bytes"])]
     if job["state"] == "done":
         facts.append(fact("finished", "Finished", "time", job["alive_at"]))
     if job["renamed"]:
         facts.append(fact("renamed", "Names changed for Windows", "number", job["renamed"]))
-    actions = ["import-stop"] if job["state"] in worker.ACTIVE else ["import-repeat", "import-forget"]
+    return facts
+
+
+def actions_of(job: Json, failures: dict[str, int], notes: dict[str, int]) -> list[str]:
+    """Name the actions that make sense for a job now."""
+    is_active, is_done = job["state"] in worker.ACTIVE, job["state"] == "done"
+    offers = {"import-stop": is_active, "import-repeat": not is_active,
+              "import-missing": is_done and failures.keys() & MISSING,
+              "import-tidy": is_done and "outdated" in failures,
+              "import-forget": not is_active, "import-failures": failures, "import-notes": notes}
+    return [name for name, is_offered in offers.items() if is_offered]
+
+
+def describe(job: Json, folder: str, jobs: list[Json]) -> Json:
+    """Describe a job, without its login. Each job comes with the tally of its "failures"."""
+    facts, notes = facts_of(job), tally(job, "note")
+    if job["state"] == "done":
+        result, advice = verdict.judge(job, jobs)
+        facts.append(fact("result", "Result", "text", result))
+        message = f"Copied {counted(job['copied'], 'file')}. {advice} {verdict.summary(notes)}".strip()
+    else:
+        message = progress(job)
+
     return {"name": job["name"], "label": f"{job['title']} to " + "\\".join([folder, *job["subfolder"]]),
             "state": job["state"], "unit": "bytes", "done": job["done"],
             "total": job["done"] if job["state"] == "done" else max(job["total"], job["done"]),
-            "message": message(job, failed["failure_count"]), "facts": facts, **failed,
-            "actions": actions + (["import-failures"] if failed["failure_count"] else [])}
+            "message": message, "facts": facts, "note_count": sum(notes.values()),
+            "failure_count": sum(job["failures"].values()), "failures": page(job, "failure", 0, FAILURES_IN_STATUS),
+            "actions": actions_of(job, job["failures"], notes)}
 
 
 def forms(shares: list[str]) -> list[Json]:
     """Describe the actions."""
-    folder = field("folder", "Destination folder", "choice",
-                   choices=[{"value": name, "label": name} for name in shares],
-                   required=True, help="Anyone with access to this folder can open all the imported files, "
+    public = {folder.name for folder in store.read().shared() if folder.everyone != "none"}
+    choices = [{"value": name, "label": f"{name} (everyone can read it)" if name in public else name}
+               for name in shares]
+    folder = field("folder", "Destination folder", "choice", choices=choices, choose=True,
+                   help="Anyone with access to this folder can open all the imported files, "
                    "regardless of their original permissions.")
-    if common.SHARED.name in shares:
-        folder["default"] = common.SHARED.name
     target = [folder, field("subfolder", "Subfolder", help="The subfolder is created if it does not exist.")]
     on_job = {"kind": "import", "entry": True, "fields": []}
     return [
         {"name": "import-share", "label": "Copy from a NAS", "kind": "import",
          "help": "Nothing on the NAS is changed. You can copy again later to pick up recent changes.",
          "fields": [field("address", "Address", required=True, help=r"For example, \\nas\documents"),
-                    field("user", "User name", help="Your user name on the NAS. Leave empty if no login is needed."),
+                    field("user", "User name", help="Use a login that can see every file, such as the NAS "
+                          "administrator's. Leave empty if no login is needed."),
                     field("password", "Password", "secret"), *target]},
         {"name": "import-usb", "label": "Copy from a USB disk", "kind": "import", "help": "The disk is not changed.",
          "fields": [field("disk", "Disk", "choice", required=True, choices=usb.choices()),
                     field("path", "Folder on the disk", help="Leave empty to copy the whole disk."), *target]},
         {**on_job, "name": "import-repeat", "label": "Copy again",
-         "help": "Copies new and changed files. Files that people have edited or deleted here are left as they are."},
+         "help": "Copies new and changed files. Files that people have edited or deleted here are left as they are.",
+         "fields": [field("contents", "Compare the contents of every file", "flag",
+                          help="Also finds changes that keep a file's size and date, as in encrypted containers. "
+                               "This takes as long as the first import.")]},
+        {**on_job, "name": "import-missing", "label": "Copy missing files",
+         "help": "Copies again, including the listed files that were deleted, moved or rolled back here."},
+        {**on_job, "name": "import-tidy", "label": "Move outdated files to the bin", "danger": True,
+         "help": "Copies again, and moves the listed files that the source no longer shows to the recycle bin. Files "
+                 "that were edited here stay. Check the list first, because these may be the only copies."},
         {**on_job, "name": "import-stop", "label": "Stop"},
         {**on_job, "name": "import-forget", "label": "Forget", "danger": True,
-         "help": "Deletes the saved login and keeps the files. If you import the same source again, "
-                 "files that were deleted here will reappear."},
-        {**on_job, "name": "import-failures", "label": "Skipped files", "fields": [field("offset", "Offset")]},
+         "help": "Deletes the saved login, the list of differences and its warning, and keeps the files. If you import "
+                 "the same source again, files that were deleted here will reappear."},
+        {**on_job, "name": "import-failures", "label": "Differences", "fields": [field("offset", "Offset")]},
+        {**on_job, "name": "import-notes", "label": "Notes", "fields": [field("offset", "Offset")]},
     ]
 
 
 def status() -> Status:
     """List the jobs and the actions."""
     shares = {directory: name for name, directory in folders.directories().items()}
+    jobs = [{**job, "failures": tally(job)} for job in worker.load_jobs().values()]
     return {"actions": forms(list(shares.values())),
-            "jobs": [describe(job, shares.get(common.DATA.joinpath(*job["folder"]), "a removed folder"))
-                     for job in worker.load_jobs().values()]}
+            "jobs": [describe(job, shares.get(common.DATA.joinpath(*job["folder"]), "a removed folder"), jobs)
+                     for job in jobs]}
+
+
+def is_incomplete(job: Json) -> bool:
+    """Tell whether a job has ended with differences. A damaged journal must not suppress the app's other problems."""
+    try:
+        return bool(job["state"] == "stopped" or job["state"] == "done" and tally(job))
+    except (sqlite3.Error, Refused):
+        return True
 
 
 def problems() -> list[Json]:
@@ -198,6 +253,9 @@ def problems() -> list[Json]:
     found = []
     if any(job["state"] == "failed" for job in jobs):
         found.append(("import-failed", "An import failed, so files are missing. See the app's page for the cause."))
+    if any(map(is_incomplete, jobs)):
+        found.append(("import-incomplete", "An import is incomplete. Keep the old NAS or disk until you have checked "
+                      "the differences on the app's page."))
     if any(job["cause"] == "room" for job in active):
         found.append(("import-no-room", "An import is waiting for disk space. It will resume when you grow the disk."))
     elif silent and (silent == active or any(job["cause"] for job in silent)):
@@ -205,6 +263,12 @@ def problems() -> list[Json]:
     return [volume.problem(code, "warning", text) for code, text in found]
 
 
-ACTIONS: dict[str, Action] = {"import-share": from_share, "import-usb": from_usb, "import-repeat": repeat,
-                              "import-stop": stop, "import-forget": forget, "import-failures": failures}
+ACTIONS: dict[str, Action] = {
+    "import-share": from_share, "import-usb": from_usb, "import-stop": stop, "import-forget": forget,
+    "import-repeat": repeat,
+    "import-missing": functools.partial(repeat, copy_missing=True),
+    "import-tidy": functools.partial(repeat, bin_outdated=True),
+    "import-failures": functools.partial(list_items, "failure"),
+    "import-notes": functools.partial(list_items, "note"),
+}
 COMMANDS: dict[str, Command] = {"import-work": worker.work}

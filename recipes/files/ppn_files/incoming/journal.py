@@ -6,32 +6,43 @@ import functools
 import os
 import sqlite3
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Literal
 
-from ..common import RECYCLE_BIN, STATE, Json
+from ..common import RECYCLE_BIN, STATE, Json, lock
 from . import names
-from .source import FAILURES, Entry
+from .source import DIFFERENCES, FAILURES, MISSING, NOTES, Entry
 
 ROOT = 1
 PAGE_ROWS = 200
 CACHED_PATHS_MAX = 1024
 SHOWN_PATH_MAX = 400  # a page of failures must fit the answer of an action
 INTEGER_MAX = 2**63 - 1
+TWIN_BYTES_MIN = 1 << 16  # smaller files are not worth deduplicating
+HAS_TWINS = f"(is_directory OR size >= {TWIN_BYTES_MIN})"
 
+FORMAT = 2
+FORMAT_1_COLUMNS = ("id, parent, name, is_directory, target, key, size, mtime_ns, step, failure, synced, cuts, taken, "
+                    "ctime_ns")
 SCHEMA = f"""
-PRAGMA journal_mode = WAL;
+PRAGMA main.journal_mode = WAL;
 BEGIN;
 CREATE TABLE files (id INTEGER PRIMARY KEY, parent INTEGER, name BLOB, is_directory INTEGER, target TEXT, key TEXT,
     size INTEGER DEFAULT 0, mtime_ns INTEGER DEFAULT 0, step TEXT, failure TEXT, synced INTEGER DEFAULT 0,
-    cuts INTEGER DEFAULT 0, taken TEXT, ctime_ns INTEGER);
+    cuts INTEGER DEFAULT 0, taken TEXT, ctime_ns INTEGER, digest BLOB, staged_digest BLOB, written_ns INTEGER,
+    gone INTEGER DEFAULT 0, to_bin INTEGER DEFAULT 0, note TEXT);
 CREATE UNIQUE INDEX by_name ON files (parent, name, is_directory);
 CREATE UNIQUE INDEX by_key ON files (parent, key);
 CREATE INDEX by_step ON files (step) WHERE step IS NOT NULL;
-CREATE INDEX failures ON files (id) WHERE failure IS NOT NULL;
+CREATE INDEX by_digest ON files (digest) WHERE {HAS_TWINS};
+CREATE INDEX failures ON files (failure) WHERE failure IS NOT NULL;
+CREATE INDEX notes ON files (note) WHERE note IS NOT NULL;
+CREATE TABLE run (listings INTEGER);
+INSERT INTO run VALUES (1);
 INSERT INTO files (id, is_directory) VALUES ({ROOT}, 1);
-PRAGMA user_version = 1;
-COMMIT;
+PRAGMA user_version = {FORMAT};
 """
+
+Column = Literal["failure", "note"]
 
 
 @dataclasses.dataclass
@@ -46,12 +57,18 @@ class Row:
     key: str
     size: int
     mtime_ns: int
-    step: str | None  # what comes next: list or set-time for a directory, copy or publish for a file
+    step: str | None  # what comes next; transfer.py lists the steps
     failure: str | None
     synced: int  # so many bytes of the staged file outlast a power cut
     cuts: int  # how often the source went away at this place
     taken: str | None  # the version that was last taken
     ctime_ns: int | None  # of the file here, when it was the same as that version
+    digest: bytes | None  # of that version's bytes, or of a directory's listing; format 1 had none
+    staged_digest: bytes | None
+    written_ns: int | None  # the mtime with which those bytes first arrived
+    gone: bool  # the source no longer lists it
+    to_bin: bool  # the owner has seen it listed as outdated, and wants it in the recycle bin
+    note: str | None
 
     def version(self) -> str:
         """Return what changes when the source's file does."""
@@ -75,10 +92,26 @@ class Journal:
 
     def __init__(self, job: str) -> None:
         STATE.mkdir(mode=0o700, exist_ok=True)
-        self.db = sqlite3.connect(STATE / f"{job}.sqlite", timeout=30)
-        if self.db.execute("PRAGMA user_version").fetchone()[0] == 0:
-            self.db.executescript(SCHEMA)
+        self.db = sqlite3.connect(STATE / f"{job}.sqlite{FORMAT}", timeout=30)
         self.directory = functools.lru_cache(CACHED_PATHS_MAX)(self.read_directory)
+        with lock("import-journal"):
+            if not self.number("PRAGMA user_version"):
+                self.create(job)
+
+    def create(self, job: str) -> None:
+        """Create the tables, with the rows of format 1. Its file stays, because 0.4.0 may be installed again."""
+        old = STATE / f"{job}.sqlite"
+        self.db.execute("ATTACH ? AS old", [str(old) if old.exists() else ":memory:"])
+        self.db.executescript(SCHEMA)
+        if self.number("PRAGMA old.user_version"):
+            self.db.execute(f"REPLACE INTO main.files ({FORMAT_1_COLUMNS}) SELECT {FORMAT_1_COLUMNS} FROM old.files")
+
+        self.db.commit()
+        self.db.execute("DETACH old")
+
+    def number(self, query: str, *values: Any) -> int:
+        """Return the one number that a query gives."""
+        return int(self.db.execute(query, values).fetchone()[0])
 
     def close(self) -> None:
         """Drop what was not committed."""
@@ -88,6 +121,22 @@ class Journal:
         """Return the rows that meet a condition."""
         return [Row(*row) for row in self.db.execute(f"SELECT * FROM files WHERE {condition}", values)]
 
+    def row(self, number: int) -> Row:
+        """Return a row by its id."""
+        return self.rows("id = ?", number)[0]
+
+    def children(self, parent: int) -> Iterator[Row]:
+        """Yield the rows of a directory."""
+        after = ""
+        while page := self.rows("parent = ? AND key > ? ORDER BY key LIMIT ?", parent, after, PAGE_ROWS):
+            after = page[-1].key
+            yield from page
+
+    def twins(self, row: Row, limit: int) -> list[Row]:
+        """Return the latest of the earlier rows with the same digest."""
+        return self.rows(f"{HAS_TWINS} AND digest = ? AND id < ? AND failure IS NULL ORDER BY id DESC LIMIT ?",
+                         row.digest, row.id, limit)
+
     def at_step(self, step: str) -> Iterator[Row]:
         """Yield rows until none is at this step. The caller moves each one on."""
         while page := self.rows("step = ? ORDER BY id LIMIT ?", step, PAGE_ROWS):
@@ -95,6 +144,8 @@ class Journal:
 
     def update(self, row: Row, **columns: Any) -> None:
         """Change a row."""
+        if columns.items() <= vars(row).items():
+            return
         vars(row).update(columns)
         settings = ", ".join(f"{name} = ?" for name in columns)
         self.db.execute(f"UPDATE files SET {settings} WHERE id = ?", [*columns.values(), row.id])
@@ -113,11 +164,34 @@ class Journal:
 
     def begin_again(self) -> None:
         """Have the whole source listed anew."""
-        self.db.execute("UPDATE files SET step = NULL, failure = NULL, cuts = 0 "
-                        "WHERE step IS NOT NULL OR failure IS NOT NULL")
-        self.db.execute("UPDATE files SET step = 'list' WHERE id = ?", [ROOT])
+        self.db.execute("UPDATE files SET step = NULL, failure = NULL, note = NULL, cuts = 0 "
+                        "WHERE step IS NOT NULL OR failure IS NOT NULL OR note IS NOT NULL")
+        self.db.execute("UPDATE run SET listings = 0")
+        self.list_again()
         self.db.commit()
+
+    def list_again(self) -> None:
+        """Start the next listing of this run."""
+        self.db.execute("UPDATE run SET listings = listings + 1")
+        self.db.execute("UPDATE files SET step = 'list', cuts = 0 WHERE id = ?", [ROOT])
         self.directory.cache_clear()
+
+    def listings(self) -> int:
+        """Return how many listings this run has started."""
+        return self.number("SELECT listings FROM run")
+
+    def give_up_copying(self) -> None:
+        """Report the files that are still to be copied."""
+        self.db.execute("UPDATE files SET step = NULL, failure = 'changing' WHERE step = 'copy'")
+
+    def choose(self, bin_outdated: bool, copy_missing: bool) -> None:
+        """Record what the next run does about the differences that are listed now."""
+        self.db.execute("UPDATE files SET to_bin = 0 WHERE to_bin")
+        if bin_outdated:
+            self.db.execute("UPDATE files SET to_bin = 1 WHERE failure = 'outdated'")
+        if copy_missing:
+            self.db.executemany("UPDATE files SET taken = NULL, digest = NULL WHERE failure = ?", zip(MISSING))
+        self.db.commit()
 
     def row_for(self, parent: int, entry: Entry, siblings: set[str]) -> Row:
         """Find an entry's row, or give it one with a name that no sibling has here. That name stays for good."""
@@ -140,34 +214,56 @@ class Journal:
         return row
 
     def observe(self, row: Row, entry: Entry) -> None:
-        """Note a size and a time. If they are new, what is staged belongs to another version."""
+        """Note a size and a time. If they are new, what is staged or has failed was another version."""
         size, mtime_ns = (max(-INTEGER_MAX, min(value, INTEGER_MAX)) for value in (entry.size, entry.mtime_ns))
         if (size, mtime_ns) != (row.size, row.mtime_ns):
-            self.update(row, size=size, mtime_ns=mtime_ns, synced=0)
+            self.update(row, size=size, mtime_ns=mtime_ns, synced=0, failure=None)
 
-    def add_listing(self, parent: int, entries: list[Entry]) -> None:
+    def add_listing(self, parent: int, entries: list[Entry], reread: bool) -> None:
         """Note what is to do for each entry of a directory. Good names come first, so that they stay as they are."""
         siblings = {entry.name for entry in entries}
+        gone = {number for number, in self.db.execute("SELECT id FROM files WHERE parent = ?", [parent])}
+
         for entry in sorted(entries, key=lambda entry: (names.for_windows(entry.name) != entry.name, entry.name)):
-            if entry.kind == "directory" and entry.name.lower() in names.SYSTEM_DIRECTORIES:
-                continue
             row = self.row_for(parent, entry, siblings)
+            gone.discard(row.id)
+            self.update(row, gone=False)
             self.observe(row, entry)
-            if entry.kind in FAILURES or "/" in entry.name:
+            if row.is_directory and names.is_system_directory(entry.name):
+                self.update(row, note="left-out")
+            elif entry.kind in FAILURES or "/" in entry.name:
                 self.update(row, failure=entry.kind if entry.kind in FAILURES else "vanished")
-            elif row.is_directory or row.taken != row.version():
+            elif not row.failure and (row.is_directory or reread or row.taken != row.version()):
                 self.update(row, step="list" if row.is_directory else "copy")
+
+        self.db.executemany("UPDATE files SET gone = 1 WHERE id = ?", zip(gone))
 
     def bytes_left(self) -> int:
         """Return how much is still to read."""
-        return int(self.db.execute("SELECT total(size - synced) FROM files WHERE step = 'copy'").fetchone()[0])
+        return self.number("SELECT total(size - synced) FROM files WHERE step = 'copy'")
 
-    def count(self, condition: str) -> int:
+    def count(self, condition: str, *values: Any) -> int:
         """Count the rows that meet a condition."""
-        return int(self.db.execute(f"SELECT count(*) FROM files WHERE {condition}").fetchone()[0])
+        return self.number(f"SELECT count(*) FROM files WHERE {condition}", *values)
 
-    def failures(self, offset: int, limit: int) -> list[Json]:
-        """Describe some of the files that were not taken."""
-        rows = self.rows("failure IS NOT NULL ORDER BY id LIMIT ? OFFSET ?", limit, offset)
-        return [{"path": shown(self.source_path(row)), "code": row.failure, "message": FAILURES[str(row.failure)]}
-                for row in rows]
+    def tally(self, column: Column) -> dict[str, int]:
+        """Count the failures or the notes by their codes."""
+        return dict(self.db.execute(f"SELECT {column}, count(*) FROM files WHERE {column} IS NOT NULL GROUP BY 1"))
+
+    def page(self, column: Column, offset: int, limit: int) -> list[Json]:
+        """Describe some of the failures or the notes."""
+        messages = FAILURES | DIFFERENCES | NOTES
+        rows = self.rows(f"{column} IS NOT NULL ORDER BY {column}, id LIMIT ? OFFSET ?", limit, offset)
+        return [{"path": shown(self.source_path(row)), "code": getattr(row, column),
+                 "message": messages[getattr(row, column)].format(target=row.target)} for row in rows]
+
+    def source_totals(self) -> tuple[int, int]:
+        """Return the number and the size of the source's files, apart from those in directories that were skipped."""
+        files, size = self.db.execute(f"""
+            WITH RECURSIVE listed(id) AS (
+                VALUES ({ROOT}) UNION ALL
+                SELECT files.id FROM listed JOIN files ON parent = listed.id
+                WHERE is_directory AND NOT gone AND note IS NOT 'left-out' AND coalesce(failure = 'short-name', 1))
+            SELECT count(*), total(size) FROM listed JOIN files ON parent = listed.id
+            WHERE NOT is_directory AND NOT gone""").fetchone()
+        return files, min(int(size), INTEGER_MAX)

@@ -17,11 +17,26 @@ ADDRESS_MAX = 1024
 FORBIDDEN = re.compile(r'[\x00-\x1f"*/:<>?\\|]|[. ]\Z')
 DEVICE = re.compile(r"\A(con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|\Z)", re.IGNORECASE)
 
-# Thumbnails, indexes, bins and snapshots of Synology, QNAP, Samba, Windows, macOS and Linux.
+# Samba invents such a name for a file whose real one Windows cannot open, with one of two methods.
+MANGLED = re.compile(r"([\w$-][0-9A-Z]{5}~[0-9A-Z]|[0-9A-Z_-]{1,5}~[0-9A-Z_!@#$%-]{2})(\.[^a-z.]{1,3})?")
+
+# The bins, snapshots, thumbnails and indexes of other systems.
 SYSTEM_DIRECTORIES = frozenset({
-    "@eadir", "#recycle", "#snapshot", "@recycle", "@recently-snapshot", ".@__thumb", ".recycle", "$recycle.bin",
-    "system volume information", ".trashes", ".spotlight-v100", ".fseventsd", ".temporaryitems", "lost+found",
+    "@eadir", "#recycle", "#snapshot", "@sharebin", "@sharesnap", ".synologyworkingdirectory",  # Synology
+    "@recycle", "@recently-snapshot", ".@__thumb", ".@__qini", ".@upload_cache", "network recycle bin",  # QNAP
+    "trashbox", ".webaxs", ".wdmc", ".wdphotos", ".!@#$recycle",  # Buffalo and Western Digital
+    ".zfs", ".snapshot", ".snapshots", "~snapshot", ".recycle", ".recycle.bin", ".stversions", "lost+found",
+    "network trash folder", "thevolumesettingsfolder", ".appledb", ".appledesktop",  # Netatalk
+    ".trash", ".trashes", ".spotlight-v100", ".fseventsd", ".temporaryitems", ".documentrevisions-v100",  # macOS
+    "$recycle.bin", "system volume information",  # Windows
 })
+# These are matched with their case, because "Recycler" may well be somebody's folder.
+SYSTEM_PATTERNS = re.compile(r"RECYCLE[RD]|\.Trash-\d+|@GMT-\d{4}(\.\d\d){2}-\d\d(\.\d\d){2}")
+
+
+def is_system_directory(name: str) -> bool:
+    """Tell whether a directory belongs to the source's system instead of its users."""
+    return name.lower() in SYSTEM_DIRECTORIES or bool(SYSTEM_PATTERNS.fullmatch(name))
 
 
 def readable(name: str) -> str:
@@ -39,6 +54,9 @@ def key(name: str) -> str:
 
 def with_suffix(name: str, suffix: str) -> str:
     """Put a suffix before the extension, and shorten the name until it fits the file system."""
+    if not suffix and name.isascii() and len(name) <= NAME_BYTES_MAX:
+        return name
+
     stem, extension = os.path.splitext(name)
     if len(extension) > EXTENSION_MAX:
         stem, extension = name, ""

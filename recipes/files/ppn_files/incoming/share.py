@@ -12,12 +12,11 @@ import os
 import re
 import socket
 import subprocess
-import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from ..common import Json, Refused, run
-from .source import Entry, NotTaken, Reader, Source, Unavailable
+from .source import UNLISTED, Entry, NotTaken, Reader, Source, Unavailable
 from .writer import CHUNK_BYTES
 
 # The modules of Samba and dnspython take long to load, and each check of the app's health imports this file.
@@ -27,8 +26,10 @@ SETTINGS = "[global]\nclient min protocol = NT1\nclient ipc min protocol = NT1\n
 LOOKUP_SECONDS = 3
 ANSWER_MS = 60_000  # a NAS first spins its disks up
 SHARES_NAMED_MAX = 12
+LOOP_TURNS = 6  # more levels than anybody nests equal folders, and fewer links than a server follows
 HIDDEN, SYSTEM, DIRECTORY, ARCHIVE, REPARSE_POINT = 0x2, 0x4, 0x10, 0x20, 0x400
-SHARE_READ, SHARE_DELETE = 0x1, 0x4
+SHARE_READ, SHARE_WRITE, SHARE_DELETE = 0x1, 0x2, 0x4
+LIST_DIRECTORY, DIRECTORY_FILE = 0x1, 0x1
 NAME_SURROGATE = 0x20000000  # in the reparse tag of a link, but not in that of a folder of OneDrive
 
 SILENT = "The NAS is not responding. Check that it is on and connected to the office network."
@@ -85,23 +86,30 @@ def locate(host: str) -> str:
                       "or use its IP address.")
 
 
-def no_such_share(address: str, settings: str, login: Json) -> Refused:
+def list_shares(address: str, settings: str, login: Json, seconds: int = 10) -> list[str]:
     """Name the shares that the NAS has, if it tells."""
-    listed = subprocess.run(["timeout", "10", "smbclient", "-s", settings, "-gL", address],
+    listed = subprocess.run(["timeout", str(seconds), "smbclient", "-t", str(seconds), "-s", settings, "-gL", address],
                             env={**os.environ, "USER": login["user"] or "guest", "PASSWD": login["password"]},
                             input="\n", capture_output=True, encoding="utf-8", errors="replace", check=False).stdout
-    shares = ", ".join(re.findall(r"^Disk\|([^|]*[^|$])\|", listed, re.MULTILINE)[:SHARES_NAMED_MAX])
+    return re.findall(r"^Disk\|([^|]*[^|$])\|", listed, re.MULTILINE)
+
+
+def no_such_share(address: str, settings: str, login: Json) -> Refused:
+    """Refuse an address, and name the shares to choose from."""
+    shares = ", ".join(list_shares(address, settings, login)[:SHARES_NAMED_MAX])
     return Refused("not_found", r"The address does not match a share on this NAS. Use the form \\nas\documents."
                    + (f" Its shares are: {shares}." if shares else ""), "address")
 
 
-def log_in(address: str, share: str, settings: str, user: str, password: str) -> Any:
+def log_in(address: str, share: str, settings: str, user: str, password: str, signed: bool = False) -> Any:
     """Connect to a share, anonymously if there is no user."""
     parameters = load("samba.samba3.param").get_context()
     parameters.load(settings)
     credentials = load("samba.credentials").Credentials()
     credentials.guess(parameters)
     credentials.set_kerberos_state(load("samba.credentials").DONT_USE_KERBEROS)
+    if signed:
+        credentials.set_smb_signing(load("samba.credentials").SMB_SIGNING_REQUIRED)
     if user:
         domain, _, name = user.rpartition("\\")
         credentials.set_domain(domain)
@@ -112,9 +120,34 @@ def log_in(address: str, share: str, settings: str, user: str, password: str) ->
     return load("samba.samba3.libsmb_samba_internal").Conn(address, share, parameters, credentials)
 
 
-def connect(spec: Json, login: Json, settings: str) -> Any:
+def is_guest(login: Json) -> bool:
+    """Tell whether the owner has asked for guest access."""
+    return login["user"].lower() in ("", "guest")
+
+
+def became_guest(connection: Any, log_in_again: Callable[..., Any], password: str) -> bool:
+    """Tell whether the NAS has accepted a login only as a guest, which Samba's client does not report.
+
+    A guest has no key to sign with. An SMB1 server may not sign at all, so it is asked instead. A wrong password is the
+    last resort, because it counts towards a lockout.
+    """
+    with contextlib.suppress(RuntimeError):
+        log_in_again(password, signed=True)
+        return False
+    with contextlib.suppress(RuntimeError):
+        return bool(connection.posix_whoami()[-1])
+
+    try:
+        log_in_again(os.urandom(8).hex())
+    except RuntimeError as error:
+        if is_status(error, f"{LOGIN_ERRORS} {ACCOUNT_ERRORS}"):
+            return False
+        raise
+    return True
+
+
+def connect(address: str, spec: Json, login: Json, settings: str) -> Any:
     """Connect to the share, or say which field is wrong."""
-    address = locate(spec["host"])
     share = spec["path"][0] if spec["path"] else "IPC$"
     try:
         if spec["path"] and not login["user"]:  # some boxes want no name from a guest, and others want "guest"
@@ -123,7 +156,12 @@ def connect(spec: Json, login: Json, settings: str) -> Any:
             except RuntimeError as error:
                 if is_status(error, "IO_TIMEOUT"):
                     raise
-        connection = log_in(address, share, settings, login["user"] or "guest", login["password"])
+
+        log_in_with = functools.partial(log_in, address, share, settings, login["user"] or "guest")
+        connection = log_in_with(login["password"])
+        if not is_guest(login) and became_guest(connection, log_in_with, login["password"]):
+            raise Refused("invalid", "The NAS treated this login as a guest, so private folders would be missing. "
+                          "Check the user name and password. To copy as a guest, leave both empty.", "user")
         if spec["path"]:
             return connection
     except RuntimeError as error:
@@ -142,18 +180,26 @@ def connect(spec: Json, login: Json, settings: str) -> Any:
 
 def to_entry(item: Json) -> Entry:
     """Convert an item of Samba's listing. Samba 4.17 gives no reparse tag."""
+    if not item["name"]:  # the server could not convert it to Unicode
+        return Entry(UNLISTED, "bad-name", 0, 0)
+
     is_directory = item["attrib"] & DIRECTORY
     is_link = item["attrib"] & REPARSE_POINT and item.get("reparse_tag", is_directory and ~0) & NAME_SURROGATE
     return Entry(item["name"], "link" if is_link else "directory" if is_directory else "file", item["size"],
                  item["mtime"] * 10**9)
 
 
-class Share:
+class Share(Source):
     """A Source below a directory of a share."""
 
-    def __init__(self, connection: Any, base: Sequence[str]) -> None:
+    def __init__(self, connection: Any, path: Sequence[str], all_shares: Callable[[], list[str]]) -> None:
         self.connection = connection
-        self.base = base
+        self.base = path[1:]
+        self.all_shares = all_shares
+
+    def shares(self) -> list[str]:
+        """Name the shares of the NAS."""
+        return self.all_shares()
 
     def name(self, path: Sequence[str]) -> str:
         """Return a path as the server wants it."""
@@ -176,7 +222,7 @@ class Share:
         """List a directory."""
         with self.errors():
             items = self.connection.list(self.name(path), mask, HIDDEN | SYSTEM | DIRECTORY | ARCHIVE)
-        return [to_entry(item) for item in items if item["name"]]
+        return [to_entry(item) for item in items]
 
     def entry(self, path: Sequence[str]) -> Entry:
         """Look at a file again."""
@@ -185,10 +231,28 @@ class Share:
                 return entry
         raise NotTaken("vanished")
 
+    def is_same_directory(self, first: Sequence[str], second: Sequence[str]) -> bool:
+        """Tell whether two paths lead to one directory. Samba's client gives no file ids, so this tests behaviour."""
+        if second[:len(first)] == first:
+            return bool(self.connection.chkpath(self.name([*first, *list(second[len(first):]) * LOOP_TURNS])))
+
+        # An exclusive handle on one path blocks the other only if they are the same.
+        def hold(path: Sequence[str], sharing: int) -> None:
+            handles.callback(self.connection.close, self.connection.create(
+                self.name(path), DesiredAccess=LIST_DIRECTORY, ShareAccess=sharing, CreateOptions=DIRECTORY_FILE))
+
+        with contextlib.suppress(RuntimeError), contextlib.ExitStack() as handles:
+            hold(first, SHARE_WRITE | SHARE_DELETE)
+            try:
+                hold(second, SHARE_READ | SHARE_WRITE | SHARE_DELETE)
+            except RuntimeError as error:
+                return is_status(error, "SHARING_VIOLATION")
+        return False
+
     def read(self, handle: int, offset: int) -> bytes:
         """Read the next piece of a file. It overlaps the last, as Samba 4.17 fails a read that begins at the end."""
         overlap = min(offset, 1)
-        return bytes(self.connection.read(handle, offset - overlap, CHUNK_BYTES)[overlap:])
+        return bytes(self.connection.read(handle, offset - overlap, CHUNK_BYTES + overlap)[overlap:])
 
     @contextlib.contextmanager
     def open(self, path: Sequence[str]) -> Iterator[Reader]:
@@ -205,12 +269,16 @@ class Share:
 @contextlib.contextmanager
 def opened(spec: Json, login: Json) -> Iterator[Source]:
     """Open the source {host, path}, whose path begins with the share."""
-    with tempfile.NamedTemporaryFile("w") as settings:
-        print(SETTINGS, file=settings, flush=True)
-        share = Share(connect(spec, login, settings.name), spec["path"][1:])
-    share.connection.settimeout(ANSWER_MS)
-    if share.base and not share.connection.chkpath(share.name([])):
-        if not share.connection.chkpath("\\"):
-            raise Unavailable(SILENT)
-        raise Refused("not_found", "This user cannot see that folder in the share. Check the address.", "address")
-    yield share
+    address = locate(spec["host"])
+    with open(os.memfd_create("smb.conf"), "w") as file:  # a killed job leaves no file behind
+        print(SETTINGS, file=file, flush=True)
+        settings = f"/proc/{os.readlink('/proc/self')}/fd/{file.fileno()}"
+        share = Share(connect(address, spec, login, settings), spec["path"],
+                      functools.partial(list_shares, address, settings, login, ANSWER_MS // 1000))
+        share.connection.settimeout(ANSWER_MS)
+
+        if share.base and not share.connection.chkpath(share.name([])):
+            if not share.connection.chkpath("\\"):
+                raise Unavailable(SILENT)
+            raise Refused("not_found", "This user cannot see that folder in the share. Check the address.", "address")
+        yield share

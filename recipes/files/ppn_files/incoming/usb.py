@@ -14,12 +14,12 @@ import tempfile
 from collections.abc import Iterator, Sequence
 
 from ..common import LOCKS, Json, Refused, run
-from . import names, writer
+from . import names, ntfs, writer
 from .source import Entry, NotTaken, Reader, Source, Unavailable
 
 # For each type of blkid: its usual name, and the type and options for mount.
 FILE_SYSTEMS = {
-    "ntfs": ("NTFS", "ntfs-3g", "ro"),
+    "ntfs": ("NTFS", "", ""),  # ntfs.py reads it without a mount
     "exfat": ("exFAT", "exfat", "ro,iocharset=utf8"),
     "vfat": ("FAT", "vfat", "ro,utf8"),
     "hfsplus": ("HFS+", "hfsplus", "ro,nls=utf8"),
@@ -57,7 +57,7 @@ def split_path(text: str) -> list[str]:
     return names.split_path(re.sub(r"\A[A-Za-z]:(?=[\\/]|\Z)", "", names.unwrap(text)), "path")
 
 
-class Disk:
+class Disk(Source):
     """A Source below a directory of a mounted disk."""
 
     def __init__(self, device: int, base: str) -> None:
@@ -115,16 +115,56 @@ class Disk:
             os.close(file)
 
 
-def find_folder(mount_point: str, path: Sequence[str]) -> str:
-    """Find a typed path on the disk, without regard to case."""
-    base = mount_point
+class NtfsDisk(Disk):
+    """A Source below a directory of an NTFS volume."""
+
+    def __init__(self, device: int, volume: ntfs.Volume) -> None:
+        super().__init__(device, "/")
+        self.volume = volume
+
+    def entries(self, path: Sequence[str]) -> list[Entry]:
+        """List a directory."""
+        with self.errors():
+            entries = self.volume.entries(os.path.join(self.base, *path))
+        self.need_device()
+        return entries
+
+    def entry(self, path: Sequence[str]) -> Entry:
+        """Look at a file."""
+        with self.errors(), self.volume.inode(os.path.join(self.base, *path)) as inode:
+            return inode.entry(path[-1])
+
+    @contextlib.contextmanager
+    def open(self, path: Sequence[str]) -> Iterator[Reader]:
+        """Open a file. Errors of the caller, such as a full volume, are not blamed on the disk."""
+        with contextlib.ExitStack() as undo:
+            with self.errors():
+                read = undo.enter_context(self.volume.inode(os.path.join(self.base, *path))).reader()
+            yield self.errors()(read)
+
+
+def enter_folder(disk: Disk, path: Sequence[str]) -> None:
+    """Make a typed path the disk's base, without regard to case."""
     for name in path:
-        matches = [found.name for found in os.scandir(base)
-                   if names.key(found.name) == names.key(name) and found.is_dir(follow_symlinks=False)]
+        matches = [found.name for found in disk.entries([])
+                   if names.key(found.name) == names.key(name) and found.kind == "directory"]
         if not matches:
             raise Refused("not_found", "The disk has no such folder. Leave the field empty to copy everything.", "path")
-        base = os.path.join(base, name if name in matches else matches[0])
-    return base
+        disk.base = os.path.join(disk.base, name if name in matches else matches[0])
+
+
+def mount(volume: Json, undo: contextlib.ExitStack) -> str:
+    """Mount a file system until `undo` is closed, and return where."""
+    _, kind, options = FILE_SYSTEMS[volume["fstype"]]
+    LOCKS.mkdir(mode=0o700, exist_ok=True)
+    mount_point = tempfile.mkdtemp(prefix="disk-", dir=LOCKS)
+    undo.callback(os.rmdir, mount_point)
+
+    # A link on the disk must not lead to this VM's files. A mount helper may not pass that option on.
+    undo.callback(run, "umount", "--lazy", mount_point, check=False)
+    run("mount", "-t", kind, "-o", f"{options},nodev,nosuid,noexec", volume["path"], mount_point)
+    run("mount", "--internal-only", "-o", "remount,bind,ro,nodev,nosuid,noexec,nosymfollow", mount_point)
+    return mount_point
 
 
 @contextlib.contextmanager
@@ -137,28 +177,26 @@ def opened(spec: Json) -> Iterator[Source]:
     if volume["fstype"] not in FILE_SYSTEMS:
         raise Refused("invalid", f"This disk has the format {volume['fstype']}, which cannot be read here. {advice}",
                       "disk")
-    _, kind, options = FILE_SYSTEMS[volume["fstype"]]
+
     with contextlib.ExitStack() as undo:
-        LOCKS.mkdir(mode=0o700, exist_ok=True)
-        mount_point = tempfile.mkdtemp(prefix="disk-", dir=LOCKS)
-        undo.callback(os.rmdir, mount_point)
         try:
             device = os.open(volume["path"], os.O_RDONLY | os.O_DIRECT)
         except OSError:
             raise Unavailable(UNPLUGGED) from None
         undo.callback(os.close, device)
-        disk = Disk(device, mount_point)
+
+        disk = Disk(device, "")
         try:
             # Even a read-only mount of ext4 deletes orphans, unless the device is read-only too.
             if run("blockdev", "--getro", volume["path"]).strip() == "0":
                 run("blockdev", "--setro", volume["path"])
                 undo.callback(run, "blockdev", "--setrw", volume["path"], check=False)
-            undo.callback(run, "umount", "--lazy", mount_point, check=False)
-            run("mount", "-t", kind, "-o", f"{options},nodev,nosuid,noexec", volume["path"], mount_point)
-            # A link on the disk must not lead to this VM's files. ntfs-3g does not pass that option on.
-            run("mount", "--internal-only", "-o", "remount,bind,ro,nodev,nosuid,noexec,nosymfollow", mount_point)
-            disk.base = find_folder(mount_point, spec["path"])
-        except (subprocess.CalledProcessError, OSError):
+            if volume["fstype"] == "ntfs":
+                disk = NtfsDisk(device, undo.enter_context(contextlib.closing(ntfs.Volume(volume["path"]))))
+            else:
+                disk.base = mount(volume, undo)
+            enter_folder(disk, spec["path"])
+        except (subprocess.CalledProcessError, OSError, NotTaken):
             disk.need_device()
             raise Refused("invalid", f"The disk cannot be opened, and may be damaged. {advice}", "disk") from None
         yield disk

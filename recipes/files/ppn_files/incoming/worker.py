@@ -75,7 +75,9 @@ def attempt(job: Json, save: Callable[[], None]) -> None:
         need_folder(job)
         with contextlib.closing(Journal(job["name"])) as journal, open_source(job) as source:
             Transfer(job, journal, source, report).run()
-            job.update(state="done", renamed=journal.count("taken NOT NULL AND name != CAST(target AS BLOB)"))
+            files, size = journal.source_totals()
+            job["account"] = {"at": job["alive_at"], "files": files, "bytes": size, "shares": source.shares()}
+            job.update(state="done", renamed=journal.count("note = 'renamed'"))
     except Unavailable as away:
         job.update(state="waiting", cause="source", reason=f"{away} The import will then resume automatically.")
     except Refused as refusal:
@@ -83,7 +85,7 @@ def attempt(job: Json, save: Callable[[], None]) -> None:
     except (OSError, sqlite3.Error) as error:
         if isinstance(error, OSError) and error.errno == errno.ENOSPC:
             missing_gib = max(job["total"] - job["done"] - room_bytes(), 0) // 2**30 + 1
-            job.update(state="waiting", cause="room", reason=f"The files need about {missing_gib} GiB more space. "
+            job.update(state="waiting", cause="room", reason=f"The files need up to {missing_gib} GiB more space. "
                        "Grow the disk, and the import will resume automatically.")
         else:
             job.update(state="failed", reason=f"The files cannot be stored ({error}). Restart the app, and copy again.")

@@ -10,6 +10,7 @@ import ctypes
 import dataclasses
 import fcntl
 import functools
+import itertools
 import os
 import shutil
 import signal
@@ -24,7 +25,8 @@ from . import names
 STAGING = common.DATA / ".incoming"  # a rename cannot leave the subvolume
 CHUNK_BYTES = 1 << 20
 PATH_BYTES_MAX = 3500  # Samba needs the whole path to fit PATH_MAX, also in a version
-CACHED_DIRECTORIES_MAX = 64
+CACHED_DIRECTORIES_MAX = 16
+ZERO_BLOCK = bytes(4096)
 # A sync costs as much as many small files, so they share one.
 BATCH_FILES_MAX = 2000
 BATCH_SECONDS_MAX = 3
@@ -120,6 +122,36 @@ def open_directory(folder: Sequence[str], path: Sequence[str], create: bool = Tr
         os.close(directory)
 
 
+def append_sparse(file: BinaryIO, chunk: bytes) -> None:
+    """Append to a staged file. Blocks of zeros become holes, so that a sparse file needs no more space than it did."""
+    if ZERO_BLOCK not in chunk:
+        file.write(chunk)
+        return
+
+    blocks = (chunk[at:at + len(ZERO_BLOCK)] for at in range(0, len(chunk), len(ZERO_BLOCK)))
+    for is_hole, run in itertools.groupby(blocks, ZERO_BLOCK.__eq__):
+        if is_hole:
+            file.seek(file.truncate(file.tell() + sum(map(len, run))))
+        else:
+            file.write(b"".join(run))
+
+
+def origin_suffix(origin: str, mtime: float) -> str:
+    """Return what marks the name of a file that had to go next to another."""
+    return f" (from {origin} {time.strftime('%Y-%m-%d', time.localtime(mtime))})"
+
+
+@contextlib.contextmanager
+def leased(directory: int, name: str, ctime_ns: int) -> Iterator[None]:
+    """Keep others from opening a file. Raise BlockingIOError if it is open, or no longer has this ctime."""
+    with open_in(directory, name) as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # the usual SIGIO of a broken lease would end us
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        if os.fstat(file.fileno()).st_ctime_ns != ctime_ns:
+            raise BlockingIOError
+        yield
+
+
 def finish(file: BinaryIO, mtime_ns: int) -> None:
     """Give a staged file its owner and its time."""
     file.flush()
@@ -160,7 +192,9 @@ class Staging:
         if not stat.S_ISREG(there.st_mode) or there.st_size != os.path.getsize(self.path(number)):
             return False
         with open(self.path(number), "rb") as ours, open_in(directory, name) as theirs:
-            return all(chunk == theirs.read(len(chunk)) for chunk in iter(lambda: ours.read(CHUNK_BYTES), b""))
+            with contextlib.suppress(OSError):  # a damaged file is a different file
+                return all(chunk == theirs.read(len(chunk)) for chunk in iter(lambda: ours.read(CHUNK_BYTES), b""))
+        return False
 
     def add_as(self, number: int, directory: int, name: str) -> Outcome | None:
         """Give a synced file this name, or drop it if the same bytes are there. None means that the name is taken."""
@@ -177,19 +211,16 @@ class Staging:
 
     def add_beside(self, number: int, directory: int, name: str, origin: str) -> Outcome:
         """Put a synced file beside the one that has its name, and name it by its origin and its date."""
-        day = time.strftime("%Y-%m-%d", time.localtime(os.path.getmtime(self.path(number))))
-        tries = (self.add_as(number, directory, other) for other in names.numbered(name, f" (from {origin} {day})"))
+        suffix = origin_suffix(origin, os.path.getmtime(self.path(number)))
+        tries = (self.add_as(number, directory, other) for other in names.numbered(name, suffix))
         return "renamed" if next(filter(None, tries)) == "restored" else "unchanged"
 
     def replace(self, number: int, directory: int, name: str, ctime_ns: int) -> bool:
         """Replace a file that still has this ctime, and that nobody has open: her next write would be lost."""
-        with contextlib.suppress(BlockingIOError, FileNotFoundError), open_in(directory, name) as old:
-            fcntl.fcntl(old, fcntl.F_SETSIG, signal.SIGURG)  # the usual SIGIO of a broken lease would end us
-            fcntl.fcntl(old, fcntl.F_SETLEASE, fcntl.F_WRLCK)
-            if os.fstat(old.fileno()).st_ctime_ns == ctime_ns:
-                with adding(directory, name):
-                    os.rename(self.path(number), name, dst_dir_fd=directory)
-                return True
+        with contextlib.suppress(BlockingIOError, FileNotFoundError), leased(directory, name, ctime_ns):
+            with adding(directory, name):
+                os.rename(self.path(number), name, dst_dir_fd=directory)
+            return True
         return False
 
     def remove(self) -> None:

@@ -54,7 +54,7 @@ function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
 
 function Input(props: InputProps) {
   const {
-    field: { type, label, help, required, choices = [] },
+    field: { type, label, help, required, choose, choices = [] },
     initial,
     edit: value = initial,
     onEdit,
@@ -62,7 +62,15 @@ function Input(props: InputProps) {
   if (type === "rights") return <RightsInput {...props} />;
   if (type === "flag") return <Checkbox label={label} hint={help} checked={value === true} onChange={onEdit} />;
   const shared = { label, hint: help, value: typeof value === "object" ? "" : String(value) };
-  if (type === "choice") return <Select {...shared} options={choices.map((one) => [one.value, one.label])} onChange={onEdit} />;
+  if (type === "choice")
+    return (
+      <Select
+        {...shared}
+        prompt={choose ? "Choose…" : undefined}
+        options={choices.map((one) => [one.value, one.label])}
+        onChange={onEdit}
+      />
+    );
   return <TextField {...shared} type={type === "secret" ? "password" : "text"} required={required} onInput={onEdit} />;
 }
 

@@ -2,24 +2,41 @@
 import { useState } from "preact/hooks";
 import { capital, count } from "../../lib/format";
 import type { Tone } from "../../lib/states";
-import { Badge, Button, Dialog, Progress } from "../../ui";
+import { useLoad } from "../../store/hooks";
+import { Badge, Button, Dialog, ErrorNote, Loading, Progress } from "../../ui";
 import { Opens } from "../shared/Opens";
 import { ActionsOf } from "./Actions";
-import { factsLine, type FileFailure, isActive, type Job, LIST_FAILURES, progressText } from "./status";
+import { factsLine, type FileFailure, isActive, type Job, LIST_ACTIONS, progressText } from "./status";
 import type { App } from "./useApp";
 
 const TONES: Partial<Record<string, Tone>> = { running: "busy", waiting: "warn", done: "good", failed: "bad" };
 
-function Failures({ app, job, onClose }: { app: App; job: Job; onClose: () => void }) {
-  const [shown, setShown] = useState(job.failures ?? []);
-  const total = job.failure_count ?? 0;
-  const pageable = app.status?.actions.some(({ name }) => name === LIST_FAILURES);
-  const showMore = async () => {
-    const { failures } = await app.act<{ failures: FileFailure[] }>(LIST_FAILURES, { name: job.name, offset: String(shown.length) });
-    setShown([...shown, ...failures]);
-  };
+type ListName = keyof typeof LIST_ACTIONS;
+
+interface ListProps {
+  app: App;
+  job: Job;
+  list: ListName;
+  noun: string;
+  total: number;
+}
+
+function ListDialog({ app, job, list, noun, total, onClose }: ListProps & { onClose: () => void }) {
+  const pageable = app.status?.actions.some(({ name }) => name === LIST_ACTIONS[list]);
+  const fetchFrom = async (offset: number) =>
+    (await app.act<Record<ListName, FileFailure[]>>(LIST_ACTIONS[list], { name: job.name, offset: String(offset) }))[list];
+
+  // The status has the first failures, but no notes.
+  const notes = useLoad(list === "notes" ? job.name : null, () => fetchFrom(0));
+  const [more, setMore] = useState<FileFailure[]>([]);
+  const first = list === "notes" ? notes.data : (job.failures ?? []);
+  const shown = [...(first ?? []), ...more];
+  const showMore = async () => setMore([...more, ...(await fetchFrom(shown.length))]);
+
   return (
-    <Dialog title={`Failures: ${job.label}`} wide onClose={onClose}>
+    <Dialog title={`${capital(noun)}s: ${job.label}`} wide onClose={onClose}>
+      <ErrorNote error={notes.error} />
+      {!first && !notes.error && <Loading />}
       <ul class="rows">
         {shown.map(({ path, message }, at) => (
           <li key={at}>
@@ -32,11 +49,11 @@ function Failures({ app, job, onClose }: { app: App; job: Job; onClose: () => vo
           </li>
         ))}
       </ul>
-      {shown.length < total && (
+      {first && shown.length < total && (
         <div class="row">
           {pageable && <Button onClick={showMore}>Show more</Button>}
           <span class="hint">
-            {shown.length} of {count(total, "failure")}
+            {shown.length} of {count(total, noun)}
           </span>
         </div>
       )}
@@ -44,10 +61,22 @@ function Failures({ app, job, onClose }: { app: App; job: Job; onClose: () => vo
   );
 }
 
+function ListButton(props: ListProps) {
+  const { list, noun, total } = props;
+  if (total === 0) return null;
+  return (
+    <Opens small icon={list === "failures" ? "warning" : undefined} dialog={(close) => <ListDialog {...props} onClose={close} />}>
+      Show {count(total, noun)}
+    </Opens>
+  );
+}
+
 export function JobRow({ app, job }: { app: App; job: Job }) {
   const failures = job.failure_count ?? 0;
   const partly = job.state === "done" && failures > 0;
-  const dialog = (close: () => void) => <Failures app={app} job={job} onClose={close} />;
+  // A job that compares a copy with its source has a result, and not every difference is an error.
+  const compares = job.facts?.some(({ name }) => name === "result");
+  const flawed = compares ? "Done, with differences" : "Done, with errors";
   return (
     <li>
       <div class="job">
@@ -55,17 +84,14 @@ export function JobRow({ app, job }: { app: App; job: Job }) {
           <strong>
             <bdi>{job.label}</bdi>
           </strong>
-          <Badge tone={partly ? "warn" : (TONES[job.state] ?? "quiet")} word={partly ? "Done, with errors" : capital(job.state)} />
+          <Badge tone={partly ? "warn" : (TONES[job.state] ?? "quiet")} word={partly ? flawed : capital(job.state)} />
         </div>
         {isActive(job) && <Progress label="Progress" done={job.done} total={job.total} text={progressText(job)} />}
         {job.message && <p>{job.message}</p>}
         <span class="hint">{factsLine(job.facts)}</span>
         <div class="row">
-          {failures > 0 && (
-            <Opens small icon="warning" dialog={dialog}>
-              Show {count(failures, "failure")}
-            </Opens>
-          )}
+          <ListButton app={app} job={job} list="failures" noun={compares ? "difference" : "failure"} total={failures} />
+          <ListButton app={app} job={job} list="notes" noun="note" total={job.note_count ?? 0} />
           <ActionsOf app={app} subject={job} />
         </div>
       </div>

@@ -37,6 +37,8 @@ export interface ActionField {
   help?: string;
   default?: FieldValue;
   choices?: { value: string; label: string }[];
+  /** A form preselects none of the choices, and insists on one. */
+  choose?: boolean;
 }
 
 export interface AppAction {
@@ -67,6 +69,7 @@ export interface Job {
   facts?: Fact[];
   failure_count?: number;
   failures?: FileFailure[];
+  note_count?: number;
   actions?: string[];
 }
 
@@ -82,8 +85,8 @@ export interface AppStatus {
 
 export const ACCESS_WORDS: Record<Access, string> = { none: "No access", read: "Read only", write: "Read and write" };
 export const ACCESS_OPTIONS = Object.entries(ACCESS_WORDS) as [Access, string][];
-/** This action gives the pages of a job's failures, so it has no button. */
-export const LIST_FAILURES = "import-failures";
+/** These actions give the pages of a job's lists, so they have no buttons. */
+export const LIST_ACTIONS = { failures: "import-failures", notes: "import-notes" };
 
 export const isActive = ({ state }: Job): boolean => state === "running" || state === "waiting";
 
@@ -120,7 +123,7 @@ export function rightsLine(entry: Entry, people: readonly Named[]): string {
 }
 
 export function actionsOf(status: AppStatus, { actions = [] }: Entry | Job): AppAction[] {
-  return status.actions.filter(({ name }) => actions.includes(name) && name !== LIST_FAILURES);
+  return status.actions.filter(({ name }) => actions.includes(name) && !Object.values(LIST_ACTIONS).includes(name));
 }
 
 /** The share of a status that one card shows. Its actions are those that need no entry and no job. */
@@ -140,7 +143,7 @@ function cardOfFact({ name }: Fact): CardName {
 
 /** Whatever the page has no card for goes to "other", so a recipe of the owner's own is shown whole. */
 export function partOf(status: AppStatus, card: CardName): Part {
-  const bound = [LIST_FAILURES, ...status.jobs.flatMap(({ actions = [] }) => actions)];
+  const bound = [...Object.values(LIST_ACTIONS), ...status.jobs.flatMap(({ actions = [] }) => actions)];
   return {
     facts: status.facts.filter((fact) => cardOfFact(fact) === card),
     entries: status.entries.filter(({ kind }) => cardOfKind(kind) === card),
@@ -172,6 +175,7 @@ export function presentValue({ name, type }: ActionField, subject?: Entry | Job)
 }
 
 export function defaultValue(field: ActionField): FieldValue {
+  if (field.choose) return "";
   if (field.type === "flag") return field.default === true;
   return field.default ?? (field.type === "rights" ? {} : (field.choices?.[0]?.value ?? ""));
 }
