@@ -59,6 +59,30 @@ files:
     OnCalendar=*:0/5
     [Install]
     WantedBy=timers.target
+  /etc/systemd/system/files-watch.service: |
+    [Unit]
+    Description=Detect mass changes in the shared folders
+    After=srv-folders.mount
+    Before=smbd.service
+    StartLimitIntervalSec=0
+    [Service]
+    ExecStart=/usr/local/sbin/files watch
+    Restart=always
+    RestartSec=10
+    OOMScoreAdjust=-500
+    [Install]
+    WantedBy=multi-user.target
+  /etc/systemd/system/files-rollback.service: |
+    [Unit]
+    Description=Roll back a shared folder, or purge an item from its versions
+    After=srv-folders.mount
+    StartLimitIntervalSec=0
+    [Service]
+    ExecStart=/usr/local/sbin/files rollback-work
+    Restart=on-failure
+    RestartSec=30
+    [Install]
+    WantedBy=multi-user.target
   # Each action restarts it. Its mount of a USB disk ends with it, however it ends.
   /etc/systemd/system/files-import.service: |
     [Unit]
@@ -82,6 +106,7 @@ files:
     [Service]
     Type=oneshot
     ExecStart=/usr/local/sbin/files recycle-expire
+    ExecStart=/usr/local/sbin/files fetch-expire
     Nice=10
   /etc/systemd/system/files-recycle.timer: |
     [Timer]
@@ -100,6 +125,8 @@ setup: |
   ls /usr/lib/*/samba/vfs/shadow_copy2.so >/dev/null 2>&1 || ppn-app install samba-vfs-modules
   systemctl daemon-reload
   files setup
+  systemctl --quiet enable files-watch files-rollback
+  systemctl restart files-watch
   systemctl try-restart wsdd2 avahi-daemon
   ! systemctl --quiet is-active systemd-resolved || systemctl restart systemd-resolved
   systemctl --quiet enable --now smbd nmbd wsdd2 avahi-daemon files-versions.timer files-recycle.timer files-import
@@ -109,6 +136,6 @@ status: files status
 action: files action
 report: files report "$PPN_SYNC"
 grow: files grow
-restore: files restore
+restore: if [ -n "$PPN_STAGE" ]; then files fetch "$PPN_STAGE"; else files restore; fi
 
 check: smbclient -A /var/lib/shared-folders/check-login '//127.0.0.1/check$' -c 'allinfo .' >/dev/null

@@ -1758,7 +1758,7 @@ paths:
             schema: { type: object, properties: { fields: { type: object, description: "Passed only to the app, and never stored by a node" } } }
       responses:
         "200":
-          description: The app's response, with `message`, `failures` and other simple values
+          description: The app's response, with `message`, `failures`, `entries`, `files` and other simple values
           content:
             application/json:
               schema: { type: object }
@@ -1784,6 +1784,7 @@ paths:
                 backup: { type: string, description: The backup's full ID }
                 place: { type: string }
                 snapshot: { type: string, description: The name of a snapshot to use instead of a backup }
+                stage: { type: string, description: "A label of up to 63 characters from a-z, 0-9, '-' and '_'. The app then only sets the files aside for a later action, such as a rollback, and the result counts them as `staged`. A machine that runs 0.4.0 rejects this field" }
                 skip: { type: integer, description: The maximum number of unreadable entries to skip }
       responses:
         "200": { $ref: '#/components/responses/Task' }

@@ -476,8 +476,11 @@ action() { # NAME [PERSON], with the fields on standard input
 }
 
 # It can take hours, in which logins must still be removed. So it has a lock of its own, which the jobs wait for.
-restore() {
+restore() { # [STAGE]
     need_script restore
+    export PPN_STAGE="${1-}"
+    [ -z "$PPN_STAGE" ] || grep -q PPN_STAGE "$recipe/scripts/restore" ||
+        { echo '{"error": {"message": "Its recipe cannot stage files. Set the app up again with a newer recipe"}}' && exit 1; }
     try_lock restore || { echo "Other work is running in the VM." >&2 && exit $busy; }
     trap 'touch /run/ppn-app.changed' EXIT
     answer restore
@@ -553,9 +556,24 @@ usage() {
         awk '$3 + $4 > 0 { printf "usage %.0f %.0f\n", $3 * 1024, ($3 + $4) * 1024; exit }'
 }
 
+# An error keeps the app's backups from being deleted, so only a successful report may end it.
+own_findings() {
+    reported=$(run_script report timeout 60 </dev/null 2>/dev/null) ||
+        { { lines "$reported" && text_of "$state/errors"; } | awk '!seen[$1, $2]++' && return 1; }
+    lines "$reported"
+
+    case $reported in
+    *' error '*)
+        errors=$(lines "$reported" | grep '^problem [^ ]* error ') || :
+        [ "$errors" = "$(text_of "$state/errors")" ] || lines "$errors" | write "$state/errors" 600 || :
+        ;;
+    *) [ ! -e "$state/errors" ] || rm "$state/errors" ;;
+    esac
+}
+
 # During a setup the recipe is asked only why its app does not answer.
 findings() { # ok|failed
-    { is_interrupted && [ "$1" = ok ]; } || run_script report timeout 60 </dev/null 2>/dev/null || [ "$1" = failed ] ||
+    { is_interrupted && [ "$1" = ok ] && text_of "$state/errors"; } || own_findings || [ "$1" = failed ] ||
         lines '' "problem report-failed warning It cannot check itself for problems. Set the app up again."
     echo
     usage
@@ -911,7 +929,7 @@ case ${1-}:$# in
 plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
 apply:[23] | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
-status:1 | action:[23] | restore:1 | grow:1) "$@" ;;
+status:1 | action:[23] | restore:[12] | grow:1) "$@" ;;
 data:1) text_of "$recipe/data-folder" && echo ;;
 fetch:1 | update:1) run_detached $program "$1" ;;
 install:*) shift && install_packages "$@" ;;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "app/core/answer.h"
 #include "app/core/runner.h"
 #include "backup/repository.h"
 #include "base/json.h"
@@ -21,7 +22,8 @@ enum step { CHECK, COPY, STEPS };
 struct put_back {
     const struct node_flows *flows;
     struct node_task *task;
-    char target[API_TARGET_MAX]; /* of the download; it has a file's name, so it is never stored */
+    char target[API_TARGET_MAX];  /* of the download; it has a file's name, so it is never stored */
+    char stage[APP_WORD_MAX + 1]; /* if set, the app only keeps the files aside under this label */
     bool encrypted;
     struct os_child *ssh;
     struct files_pipe pipe;
@@ -106,6 +108,7 @@ static json_t *result_of(const json_t *answer)
         {"restored", "file was put back", "files were put back"},
         {"renamed", "came back under another name, beside the present file",
          "came back under other names, beside the present files"},
+        {"staged", "file was fetched", "files were fetched"},
         {"unchanged", "was there already", "were there already"},
         {"failed", "could not be written", "could not be written"}};
     char text[2 * PPN_FAILURE_TEXT_MAX] = "No file was put back";
@@ -150,11 +153,13 @@ static void on_restored(void *context, const struct os_child_result *result)
 /* A script may stop at the tar's end mark, so cat waits for the end of the stream. */
 static void on_first_bytes(void *work, int fd)
 {
+#define RESTORE_LINE VM_COMMAND_AS_ROOT(APP_RUNNER " restore %s && cat >/dev/null")
+    const struct put_back *put = work;
+    char line[sizeof(RESTORE_LINE) + sizeof(put->stage)];
+    (void)snprintf(line, sizeof(line), RESTORE_LINE, put->stage);
+
     const struct vm_command command = {
-        .line = VM_COMMAND_AS_ROOT(APP_RUNNER " restore && cat >/dev/null"),
-        .input_fd = fd,
-        .output_max = ANSWER_MAX,
-        .timeout_s = COPY_S};
+        .line = line, .input_fd = fd, .output_max = ANSWER_MAX, .timeout_s = COPY_S};
     run_in_guest(work, &command, on_restored);
 }
 
@@ -225,7 +230,7 @@ static const struct node_task_kind kind = {.name = "put-back",
 
 struct arguments {
     char path[FILES_PATH_MAX], place[RESTIC_LOCATION_MAX + 1];
-    char backup[RESTIC_ID_TEXT], snapshot[PPN_NAME_MAX + 1];
+    char backup[RESTIC_ID_TEXT], snapshot[PPN_NAME_MAX + 1], stage[APP_WORD_MAX + 1];
     uint32_t skip;
 };
 
@@ -234,6 +239,7 @@ static const struct api_field fields[] = {
     {API_TEXT(struct arguments, backup, "backup")},
     {API_TEXT(struct arguments, place, "place")},
     {API_TEXT(struct arguments, snapshot, "snapshot")},
+    {API_TEXT(struct arguments, stage, "stage")},
     {API_NUMBER(struct arguments, skip, "skip", UINT32_MAX)},
     API_FIELDS_END};
 
@@ -244,6 +250,9 @@ static enum ppn_error check(const struct node_call *call, struct ppn_failure *fa
     const struct node_pool *pool = call->flows->pool;
     if ((given->backup[0] == '\0') == (given->snapshot[0] == '\0'))
         return ppn_fail(failure, PPN_ERROR_INVALID, "give either \"backup\" or \"snapshot\"");
+    if (given->stage[0] != '\0' && !app_word_valid(given->stage))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "\"stage\" may contain only a-z, 0-9, '-' and '_'");
     if (vm->config.demand.app.name[0] == '\0' || vm->config.no_network)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "VM %s is no app, so it takes no files back; download them instead",
@@ -279,6 +288,7 @@ static void run(const struct node_call *call)
     const struct node_task_request task = {call->task,      &kind,       vm->id,
                                            vm->config.name, call->asker, .work = &put};
     struct ppn_failure failure = too_long;
+    memcpy(put.stage, ((const struct arguments *)call->arguments)->stage, sizeof(put.stage));
     if (write_target(call, put.target) && check(call, &failure) == PPN_OK)
         node_serve_begin_task(call->flows, call->request, &task);
     else

@@ -48,7 +48,15 @@ memory: 192M
 disk: 128M
 data: /srv/data
 setup: mkdir -p /srv/data/Shared && ln -sfn data/Shared /srv/shop
+status: |
+  echo '{"actions": [{"name": "version-list", "kind": "folder"}], "jobs": [{"name": "j", "state": "done", "message": "Finished."}]}'
+action: |
+  echo "$PPN_ACTION $(cat)" >>/srv/actions
+  echo '{"job": "j", "path": "/app/data/payroll", "files": [{"name": "offers", "type": "file", "change": "reverted"}],
+    "entries": [{"kind": "version", "name": "new", "facts": [{"name": "saved", "value": 1800000000}]},
+                {"kind": "version", "name": "old", "facts": [{"name": "saved", "value": 1700000000}]}]}'
 restore: |
+  [ -z "$PPN_STAGE" ] || { echo "staged $PPN_STAGE" $(tar -t) >>/srv/actions; echo '{"restored": 0, "staged": 1}'; exit; }
   [ ! -e /srv/full ] || { echo '{"restored": 0, "failed": 1, "message": "The disk is full."}'; exit 1; }
   while [ -e /srv/slow ]; do sleep 1; done
   tar -xvC /srv/data >/srv/names
@@ -72,6 +80,14 @@ app_data_goes_back() {
     must_succeed on n1 ppn put-back shop:/app/data/Shared
     [ "$(in_shop 'cd /srv/data/Shared && cat 2026/Offer* late line* && ls .. && touch /srv/slow' | xargs)" = 'offer late odd Shared' ] ||
         fail "the guest has: $(in_shop 'find /srv/data')"
+
+    say "ppn folder chooses a version, or has a backup staged. app/files-rollback tests the real recipe's side"
+    must_print '^old +saved' on n1 ppn folder versions pay --vm shop
+    must_print '^reverted .* offers' on n1 ppn folder rollback pay/a --to 2025-01-01 --dry-run --vm shop
+    must_print Finished on n1 ppn folder rollback pay --to 2999-01-01 --backup --yes --vm shop
+    must_print Finished on n1 ppn folder purge pay/a --yes --vm shop
+    must_print 'preview [^ ]*"/a","version":"old".*staged (\w{16}) payroll/ payroll/offers folder-rollback [^ ]*"backup":"\1".*version-purge' \
+        in_shop 'tr "\n" " " </srv/actions'
 
     say "the reader waits for a slow guest, and the VM takes no other task meanwhile"
     put_back_begins /app/data/Large/film

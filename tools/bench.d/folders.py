@@ -14,6 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import folders_import
+import folders_rollback
 from common import MIB, report, results
 
 FILES, DIRECTORIES, VERSIONS = 10000, 20, 30
@@ -105,6 +106,7 @@ def main() -> int:
     measure_room(options.login, chance, paths, empty)
     compare("listing", list_all)
     folders_import.measure(options.login)
+    folders_rollback.measure(options.login)
     if options.json:
         print(json.dumps({"schema": 1, "bench": "folders", "results": results}))
     return 0 if all(result["holds"] for result in results) else 1

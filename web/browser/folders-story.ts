@@ -1,76 +1,16 @@
 // Shared folders replace a NAS; tests/system/web/folders starts it with its folder and the names of steps.
 // It runs no command of ppn. The office's PC knows only the address and the passwords that the page has shown.
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Locator, Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, confirm, run, until, type Visit, visit } from "./lab";
+import type { Page } from "playwright-core";
+import { assertWrites, card, note, noted, officeAddress, onPc, pictures, play, shownLogin, smb, succeeds, work } from "./folders-tools";
+import { button, confirm, until, type Visit } from "./lab";
 import { becomeHerDevice } from "./person";
 import { go, openPerson, problem } from "./steps";
 
-const [work = "", ...wanted] = process.argv.slice(2);
 const NAS = "10.99.0.9";
 const OFFER = '"Büro & Co/offer.txt"';
-/** The first setup, and the first look into a backup, take this long on a busy machine. */
-const SLOW = { timeout: 1_500_000 };
-
-/** What was read from the page is kept in files, because a later step may run in another process. */
-const note = (name: string, text: string) => writeFileSync(join(work, `noted-${name}`), text);
-const noted = (name: string) => readFileSync(join(work, `noted-${name}`), "utf8");
-const card = (page: Page, name: string) => page.locator(".card").filter({ has: page.getByRole("heading", { name, exact: true }) });
-const onPc = (...words: string[]) => run("ip", "netns", "exec", `ppn-${process.env.PPN_LAB_NAME ?? ""}-n8`, ...words);
-
-/** Gives all that smbclient says, also when it fails. `input` is a command whose output it reads. */
-function smb(who: string, share: string, command: string, input = "echo written"): Promise<string> {
-  const script = `${input} | LC_ALL=C.UTF-8 smbclient -s /dev/null -t 120 "$@" 2>&1; true`;
-  return onPc("sh", "-c", script, "sh", `//${noted("address")}/${share}`, "-U", noted(who), "-c", command);
-}
-
-/** smbclient ends after a "put" from its standard input, so a second one reads the file. */
-async function assertWrites(who: string, share: string, name: string): Promise<void> {
-  assert.doesNotMatch(await smb(who, share, `put - ${name}`), /NT_STATUS/);
-  assert.match(await smb(who, share, `get ${name} -`), /^written$/m);
-}
-
-async function pictures(page: Page, name: string): Promise<void> {
-  const folder = process.env.PPN_SCREENSHOTS;
-  await assertAccessible(page);
-  for (const size of ["phone", "desktop"] as const) {
-    await page.setViewportSize(SIZES[size]);
-    const [width, height] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]);
-    assert.ok(width <= SIZES[size].width, `${name} is wider than a ${size}`);
-    if (folder === undefined) continue;
-    if ((await page.getByRole("dialog").count()) === 0) await page.setViewportSize({ width, height });
-    await page.screenshot({ path: join(folder, `story-${name}-${size}.png`) });
-  }
-  await page.setViewportSize(SIZES.desktop);
-}
-
-async function officeAddress(page: Page): Promise<string> {
-  return (
-    await page
-      .getByText(/^smb:\/\/[\d.]+$/)
-      .first()
-      .innerText()
-  ).replace("smb://", "");
-}
-
-async function shownLogin(dialog: Locator): Promise<string> {
-  const value = (what: string) =>
-    dialog
-      .locator(".copy")
-      .filter({ has: button(dialog.page(), `Copy the ${what}`) })
-      .first()
-      .innerText();
-  return `${(await value("user")).trim()}%${(await value("password")).trim()}`;
-}
-
-/** Waits for `expected`, but ends at once if the page shows an error. */
-async function succeeds(page: Page, expected: Locator): Promise<void> {
-  await expected.or(page.getByRole("alert")).first().waitFor(SLOW);
-  assert.deepEqual(await page.getByRole("alert").allInnerTexts(), []);
-}
 
 async function setUp(page: Page): Promise<void> {
   await pictures(page, "empty");
@@ -282,11 +222,4 @@ const STEPS: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>>
   afterwards,
 };
 
-await visit("n1", async (here) => {
-  const page = await here.open(await here.link());
-  for (const name of wanted) {
-    const step = STEPS[name];
-    assert.ok(step, `there is no step ${name}`);
-    await here.step(name, () => step(page, here));
-  }
-});
+await play(STEPS);

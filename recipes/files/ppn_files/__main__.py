@@ -11,9 +11,11 @@ from typing import Any
 from . import common, convert, folders, people, recycle, store, versions, volume
 from .common import Command, Json, Refused, Request
 from .incoming import jobs, restore
+from .recovery import alarms, browse, fetched, rollback, watch, worker
 
 # Each may have status(), a cheap problems(), a repeatable migrate() for the end of each setup, ACTIONS and COMMANDS.
 MODULES = [volume, convert, folders, people, versions, recycle, jobs, restore]
+MODULES = [alarms, *MODULES, watch, browse, rollback, fetched, worker]  # The pool sees only the first three problems.
 ACTIONS_OF_PEOPLE = {"password-reset"}
 FAILURES = (Refused, OSError, subprocess.SubprocessError)
 
@@ -73,7 +75,7 @@ def report(arguments: list[str]) -> None:
     if usage := volume.usage():
         print("usage", *usage)
     for problem in problems():
-        print("problem", problem["code"], problem["severity"], problem["message"])
+        print("problem", problem["code"], problem["severity"], problem.get("brief", problem["message"]))
 
 
 def run_action(name: str, person: str, text: bytes) -> Json:

@@ -96,6 +96,9 @@ def entry(config: Config, login_id: str) -> Json:
     """Describe a login, without its password."""
     login = config.logins[login_id]
     described: Json = {"kind": "login", "name": login.user, "actions": ["password-reset"], "facts": []}
+    described["actions"].append("login-resume" if login.suspended else "login-suspend")
+    if login.suspended:
+        described["facts"].append(common.fact("suspended", "Suspended", "text", "yes"))
     if login.scans_to:
         folder = next((each.name for each in config.shared() if each.directory == login.scans_to), "a removed folder")
         described["facts"].append(common.fact("scans-to", "Scans to", "text", folder))

@@ -3,20 +3,24 @@
 
 import contextlib
 import ctypes
+import fcntl
 import json
 import os
 import pwd
 import re
 import signal
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from .common import ACCOUNT, DATA, DIRECTORY_MODE, FILE_MODE, LOCKS, RECYCLE_BIN, VERSIONS, Json, run, write_file
-from .model import FULL, LOCKED
+from .model import FULL, LOCKED, name_key
 
 CONF = Path("/etc/samba/folders.conf")
 LOCAL_CONF = Path("/etc/samba/local.conf")
 PASSWORDS = Path("/var/lib/samba/private/passdb.tdb")
+GATE = Path("/run/shared-folders.gate")  # Each new connection briefly locks it; see smb.conf.
+CLOSE_S = 20
 ACCOUNT_MARK = "PPN login"  # the comment of each Unix account that was made here
 EVERYONE_SID = "S-1-1-0"
 # The share permissions of a folder that is over its quota. The first is CHANGE without FILE_APPEND_DATA. Clients
@@ -105,16 +109,42 @@ def local_shares() -> list[str]:
     return re.findall(r"^\[(.*)\]\n(?:\t.*\n)*?\tpath = ", run("testparm", "-s", LOCAL_CONF, check=False), re.MULTILINE)
 
 
-def disconnect(must_end: Callable[[str, list[str]], bool]) -> None:
-    """End sessions, chosen by their user and their open shares. Clients connect again by themselves."""
+def sessions() -> list[tuple[int, str, list[str]]]:
+    """Return the process, the user and the open shares of each session."""
     status = json.loads(run("smbstatus", "--json", "--fast") or "{}")
-    for key, session in status.get("sessions", {}).items():
-        shares = [each["service"] for each in status.get("tcons", {}).values() if each["session_id"] == key]
-        if must_end(session["username"], shares):
-            pid = int(session["server_id"]["pid"])
-            with contextlib.suppress(ProcessLookupError, FileNotFoundError):
-                if Path(f"/proc/{pid}/comm").read_text().startswith("smbd"):
-                    os.kill(pid, signal.SIGTERM)
+    return [(int(session["server_id"]["pid"]), session["username"],
+             [each["service"] for each in status.get("tcons", {}).values() if each["session_id"] == key])
+            for key, session in status.get("sessions", {}).items()]
+
+
+def signal_server(pid: int, number: int) -> bool:
+    """Send a signal to a process of smbd, and tell whether it still exists."""
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        if Path(f"/proc/{pid}/comm").read_text().startswith("smbd"):
+            os.kill(pid, number)
+            return True
+    return False
+
+
+def disconnect(must_end: Callable[[str, list[str]], bool]) -> list[int]:
+    """End sessions, chosen by their user and their open shares, and return their processes. Clients reconnect."""
+    return [pid for pid, user, shares in sessions() if must_end(user, shares) and signal_server(pid, signal.SIGTERM)]
+
+
+@contextlib.contextmanager
+def closed(names: list[str]) -> Iterator[None]:
+    """End all connections to these shares, and make new ones wait. They continue even if this process dies."""
+    keys = {name_key(name) for name in names}
+    with open(GATE, "ab") as gate:
+        fcntl.flock(gate, fcntl.LOCK_EX)
+        ending = disconnect(lambda _, shares: any(name_key(share) in keys for share in shares))
+
+        deadline = time.monotonic() + CLOSE_S
+        while (ending := [pid for pid in ending if signal_server(pid, 0)]) and time.monotonic() < deadline:
+            time.sleep(0.02)
+        for pid in ending:
+            signal_server(pid, signal.SIGKILL)
+        yield
 
 
 def password_hashes() -> dict[str, str]:

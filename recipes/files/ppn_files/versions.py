@@ -6,15 +6,13 @@ A version is known by its time, in Unix seconds.
 
 import calendar
 import contextlib
-import fcntl
 import itertools
-import os
-import struct
 import time
 from pathlib import Path
 
-from . import common, volume
+from . import common, subvolume, volume
 from .common import DATA, IMAGE, VERSIONS, VOLUME, Json, Refused, Request, Status, run
+from .recovery import alarms, jobs, reserve
 
 NAME_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
 HOUR = 3600
@@ -24,9 +22,6 @@ KEEP_DAILY_S = 30 * DAY
 WARN_BEFORE_S = HOUR  # far longer than a problem needs to become an alert
 REPORT_AFTER_S = 3 * DAY  # outlasts a weekend
 SHORT_PERCENT = 5
-
-BTRFS_IOC_GET_SUBVOL_INFO = 0x81F8943C
-SUBVOL_INFO = struct.Struct("=344xQ152x")  # only ctransid, which no command of btrfs-progs shows
 
 
 def path_of(version: int) -> Path:
@@ -54,38 +49,41 @@ def expired(versions: list[int], now: float) -> list[int]:
             if now - following > (KEEP_ALL_S if version // DAY == following // DAY else KEEP_DAILY_S)]
 
 
-def _last_change(subvolume: Path) -> int:
-    descriptor = os.open(subvolume, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        return int(SUBVOL_INFO.unpack(fcntl.ioctl(descriptor, BTRFS_IOC_GET_SUBVOL_INFO, bytes(SUBVOL_INFO.size)))[0])
-    finally:
-        os.close(descriptor)
-
-
-def snapshot(subvolume: Path, version: int) -> None:
+def snapshot(source: Path, version: int) -> None:
     """Keep a subvolume as this version. After a power cut the version is whole or absent."""
-    run("btrfs", "subvolume", "snapshot", "-r", subvolume, path_of(version))
+    run("btrfs", "subvolume", "snapshot", "-r", source, path_of(version))
+
+
+def add() -> int:
+    """Save a version, even if nothing has changed. The caller holds the lock "versions"."""
+    version = next(second for second in itertools.count(int(time.time())) if not path_of(second).exists())
+    snapshot(DATA, version)
+    return version
 
 
 def take() -> bool:
-    """Take a version, unless one has the files as they are."""
+    """Take a version, unless one has the files as they are. One that was purged since its creation does not count."""
     volume.sync()  # a write counts as a change only once it has left the cache
     with common.lock("versions"):
-        versions = listed()
-        if _last_change(DATA) in (_last_change(path_of(version)) for version in reversed(versions)):
+        live, saved = subvolume.info(DATA), (subvolume.info(path_of(version)) for version in reversed(listed()))
+        if any(live.changed == each.changed <= each.created for each in saved):
             return False
-        snapshot(DATA, next(second for second in itertools.count(int(time.time())) if second not in versions))
+        add()
     return True
 
 
-def _remove(versions: list[int]) -> None:
+def _remove(versions: list[int]) -> int:
+    """Remove those versions that no alarm or job holds, and count them. Nothing else removes a version."""
     with common.lock("versions"):
-        if paths := [path for path in map(path_of, versions) if path.exists()]:
+        kept = alarms.held() | jobs.versions_in_use()
+        if paths := [path_of(version) for version in versions if version not in kept and path_of(version).exists()]:
             run("btrfs", "subvolume", "delete", "--commit-after", *paths)
             run("btrfs", "filesystem", "sync", VOLUME)  # wakes the kernel's thread that frees their blocks
+    return len(paths)
 
 
-def _is_short() -> bool:
+def is_short() -> bool:
+    """Tell whether the volume is nearly full."""
     free, total = volume.space(VOLUME)
     return free * 100 < total * SHORT_PERCENT
 
@@ -98,15 +96,16 @@ def _live_bytes() -> int:
 def _versions_fill_it(live_bytes: int) -> bool:
     run("btrfs", "subvolume", "sync", VOLUME)
     volume.sync()
-    return _is_short() and volume.allocation()[1] - live_bytes > volume.space(VOLUME)[1] // 100
+    return is_short() and volume.allocation()[1] - live_bytes > volume.space(VOLUME)[1] // 100
 
 
 def _make_room(state: Json, now: int) -> None:
     """Warn while versions fill the volume, and an hour later remove the oldest.
 
     Those of the last two days stay: a program that encrypts every file fills the volume too, and they undo its work.
+    During an alarm all stay, because more space would only let that program ruin more files.
     """
-    if not _is_short() or not _versions_fill_it(live_bytes := _live_bytes()):
+    if alarms.held() or not is_short() or not _versions_fill_it(live_bytes := _live_bytes()):
         state.pop("warned", None)
         return
     # Only time in which the guest ran counts, since no warning was seen in the rest.
@@ -142,7 +141,8 @@ def maintain(_: list[str]) -> None:
         now, state = int(time.time()), common.load("versions")
         try:
             state["failed"] = True
-            _remove(expired(listed(), _time_for_expiry(state, now)))
+            moment = _time_for_expiry(state, now)
+            _remove(sorted(set(expired(listed(), moment)) - jobs.undo_versions(moment)))
             _make_room(state, now)
             if all(version // HOUR != now // HOUR for version in listed()):
                 take()
@@ -151,6 +151,7 @@ def maintain(_: list[str]) -> None:
             if state != common.load("versions"):
                 common.save("versions", state)
             volume.maintain()
+        reserve.fill()
 
 
 def problems() -> list[Json]:
@@ -162,7 +163,7 @@ def problems() -> list[Json]:
     if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and size < thinned["volume_bytes"] * 1.05:
         found.append(volume.problem("versions-thinned", "warning", "The oldest previous versions were removed early "
                                     "because the disk was nearly full. Grow the disk to keep them for 30 days."))
-    if "warned" in state and _is_short():
+    if "warned" in state and is_short() and not alarms.held():
         found.append(volume.problem("versions-need-room", "warning", "Previous versions are using the remaining disk "
                                     "space. Grow the disk or remove old versions, or those over two days old "
                                     "will be deleted within an hour."))
@@ -206,9 +207,12 @@ def _remove_action(request: Request) -> Json:
         raise Refused("invalid", "Choose the versions to remove: week, day or all.", "age")
     common.need_volume()
     versions = listed() if age == "all" else ended_before(listed(), time.time() - AGES[age][0])
-    _remove(versions)
-    message = f"Versions removed: {len(versions)}. The disk space will be freed within a few minutes."
-    return {"message": message if versions else "No version is that old.", "removed": len(versions)}
+    removed = _remove(versions)
+
+    notes = [f"Versions removed: {removed}. The disk space will be freed within a few minutes."] if removed else []
+    if removed < len(versions):
+        notes.append(f"Versions kept for an alarm or a running rollback: {len(versions) - removed}.")
+    return {"message": " ".join(notes) or "No version is that old.", "removed": removed}
 
 
 ACTIONS: dict[str, common.Action] = {"version-take": _take_action, "version-remove": _remove_action}

@@ -12,6 +12,7 @@ struct key {
     const char *name;
     enum type type;
     bool required, list;
+    bool rare;              /* a list that is not added if it is missing */
     const struct key *keys; /* of an OBJECT */
 };
 
@@ -20,6 +21,7 @@ struct key {
 #define MUST(key, kind)  {.name = (key), .type = (kind), .required = true}
 #define ONE(key, inner)  {.name = (key), .type = OBJECT, .keys = (inner)}
 #define LIST(key, inner) {.name = (key), .type = OBJECT, .keys = (inner), .list = true}
+#define RARE(key, inner) {.name = (key), .type = OBJECT, .keys = (inner), .list = true, .rare = true}
 #define WORDS(key)       {.name = (key), .type = WORD, .list = true}
 
 static const struct key
@@ -35,7 +37,7 @@ static const struct key
                      MAY("entry", FLAG), MAY("danger", FLAG), MAY("people", FLAG),
                      LIST("fields", field_keys), {0}},
     failure_keys[] = {MUST("path", TEXT), MAY("code", TEXT), MAY("message", TEXT), {0}},
-    job_keys[] = {MUST("name", TEXT), MUST("state", WORD), MAY("label", TEXT), MAY("done", COUNT),
+    job_keys[] = {MUST("name", TEXT), MUST("state", WORD), MAY("kind", WORD), MAY("label", TEXT), MAY("done", COUNT),
                   MAY("total", COUNT), MAY("unit", WORD), MAY("message", TEXT), LIST("facts", fact_keys),
                   MAY("failure_count", COUNT), LIST("failures", failure_keys), WORDS("actions"),
                   MAY("note_count", COUNT), {0}},
@@ -43,9 +45,12 @@ static const struct key
                       MAY("action", TEXT), {0}},
     status_keys[] = {LIST("facts", fact_keys), LIST("entries", entry_keys), LIST("actions", action_keys),
                      LIST("jobs", job_keys), LIST("problems", problem_keys), {0}},
+    file_keys[] = {MUST("name", TEXT), MUST("type", WORD), MAY("path", TEXT), MAY("size_bytes", COUNT),
+                   MAY("modified_unix_ms", COUNT), MAY("change", WORD), {0}},
     error_keys[] = {MAY("code", WORD), MUST("message", TEXT), MAY("field", TEXT), {0}},
     result_keys[] = {MAY("message", TEXT), ONE("error", error_keys), LIST("failures", failure_keys),
-                     LIST("notes", failure_keys), MAY("*", SCALAR), {0}};
+                     LIST("notes", failure_keys), RARE("entries", entry_keys), RARE("files", file_keys),
+                     MAY("*", SCALAR), {0}};
 // clang-format on
 
 bool app_word_valid(const char *text)
@@ -115,7 +120,7 @@ static bool check_object(json_t *object, const struct key *keys, const char **wr
     }
     for (const struct key *key = keys; key->name != NULL; key++) {
         *wrong = key->name;
-        if (json_object_get(object, key->name) == NULL &&
+        if (json_object_get(object, key->name) == NULL && !key->rare &&
             (key->required || (key->list && !ppn_json_put(object, key->name, json_array()))))
             return false;
     }

@@ -42,12 +42,19 @@ json_t *app_get(struct cli *cli, const char *vm, const char *route, int *code)
     return NULL;
 }
 
-int app_act(struct cli *cli, const char *vm, const char *action, json_t *fields, bool print)
+json_t *app_ask(struct cli *cli, const char *vm, const char *action, json_t *fields, int *code)
 {
     char route[API_TARGET_MAX];
-    int code = CLI_OK;
     (void)snprintf(route, sizeof(route), "/app/%s", action);
-    json_auto_t *result = call(cli, vm, route, json_pack("{sO}", "fields", fields), &code);
+    return call(cli, vm, route, json_pack("{sO}", "fields", fields), code);
+}
+
+int app_act(struct cli *cli, const char *vm, const char *action, json_t *fields, bool print)
+{
+    int code = CLI_OK;
+    json_auto_t *result = app_ask(cli, vm, action, fields, &code);
+    if (result != NULL && print && !cli->json)
+        app_print_lists(result);
     if (result != NULL && print && cli->json)
         cli_print_json(json_incref(result));
     else if (result != NULL && print)

@@ -7,12 +7,16 @@
 
 /* Asks for "/app" or "/logins" of a VM, as cli_call does. An app that is too old is an error. */
 json_t *app_get(struct cli *cli, const char *vm, const char *route, int *code);
+/* Runs an action, and returns its answer as cli_call does. */
+json_t *app_ask(struct cli *cli, const char *vm, const char *action, json_t *fields, int *code);
 /* Runs an action, and prints its answer if `print`. Returns an exit code. */
 int app_act(struct cli *cli, const char *vm, const char *action, json_t *fields, bool print);
 
 void app_print_status(const struct cli *cli, const json_t *status);
 /* Leaves out the entries of the kind `except`. */
 void app_print_entries(const struct cli *cli, const json_t *status, const char *except);
+/* Prints the entries and the files in an action's answer. */
+void app_print_lists(const json_t *result);
 void app_print_jobs(const json_t *status);
 void app_print_result(const json_t *result);
 void app_print_logins(const json_t *logins);

@@ -125,6 +125,37 @@ void app_print_jobs(const json_t *status)
     }
 }
 
+static void print_file(const json_t *file)
+{
+    char size[CLI_TEXT_MAX] = "-", when[CLI_TEXT_MAX];
+    json_auto_t *modified = json_integer(cli_number(file, "modified_unix_ms", 0) / 1000);
+    if (strcmp(cli_text(file, "type"), "file") == 0)
+        cli_size_text(ppn_json_count(file, "size_bytes"), size);
+
+    print_line("%-8s  %5s  %s  %s",
+               cli_text(file, json_object_get(file, "change") ? "change" : "type"), size,
+               value_text(modified, "time", when),
+               cli_text(file, json_object_get(file, "path") ? "path" : "name"));
+}
+
+void app_print_lists(const json_t *result)
+{
+    const json_t *one, *fact;
+    for (size_t i = 0; (one = item(result, "entries", i)) != NULL; i++) {
+        char note[CLI_CELL_MAX] = "";
+        for (size_t at = 0; (fact = item(one, "facts", at)) != NULL; at++) {
+            append(note, "; ", label(fact));
+            append(note, ": ", VALUE(fact, "value", "type"));
+        }
+        print_line("%s  %s", cli_text(one, "name"), note);
+    }
+
+    for (size_t i = 0; (one = item(result, "files", i)) != NULL; i++)
+        print_file(one);
+    if (cli_number(result, "omitted", 0) > 0)
+        print_line("... and %lld more", (long long)cli_number(result, "omitted", 0));
+}
+
 static void print_action(const json_t *action)
 {
     const json_t *field, *choice;

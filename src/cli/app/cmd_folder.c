@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "cli/admin/cli_people.h"
 #include "cli/app/app_client.h"
+#include "cli/app/folder_versions.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 
@@ -170,6 +171,16 @@ static int change(struct cli *cli, const char *action)
     return code;
 }
 
+static int run_version_verb(struct cli *cli)
+{
+    int code;
+    if (json_object_size(typed_rights) > 0 || json_object_size(cli->body) > 0)
+        return cli_usage(cli, "%s does not change a folder's settings; use change", cli->args[0]);
+
+    json_auto_t *status = get_status(cli, &code);
+    return cli_finish(status != NULL ? folder_versions_run(cli, vm, status) : code);
+}
+
 static int run_folder(struct cli *cli)
 {
     char action[CLI_TEXT_MAX];
@@ -177,8 +188,12 @@ static int run_folder(struct cli *cli)
     json_auto_t *rights = typed_rights;
     bool grants = json_object_size(rights) > 0 || json_object_get(cli->body, "everyone") != NULL;
     bool renames = json_object_get(cli->body, "new_name") != NULL;
+    if (folder_versions_check(cli) != CLI_OK)
+        return CLI_USAGE;
+    if (app_is_among(verb, FOLDER_VERSION_VERBS))
+        return run_version_verb(cli);
     if (!app_is_among(verb, "add change rm restore"))
-        return cli_usage(cli, "write add, change, rm or restore");
+        return cli_usage(cli, "write add, change, rm, restore, versions, rollback or purge");
     if (grants && !app_is_among(verb, "add change"))
         return cli_usage(cli, "rights belong to add and change");
     if (renames && !app_is_among(verb, "change restore"))
@@ -206,16 +221,20 @@ static const struct cli_option options[] = {
      .key = "everyone", .error = "write none, read or write", .complete = "none read write"},
     {"--name NAME", "with change or restore: rename the folder", .key = "new_name",
      .error = "a name must be UTF-8"},
+    {.include = folder_version_options},
     {.include = vm_option},
     {0}};
 
 CLI_COMMAND(cli_folder, "folder",
-            "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME",
-            "Adds or removes a shared folder, or sets its permissions", .run = run_folder,
-            .options = options, .arguments = {2, 2, "add change rm restore"},
+            "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME | "
+            "versions NAME[/PATH] [--at WHEN] | rollback NAME[/PATH] --to WHEN [OPTION]... | "
+            "rollback NAME[/PATH] --undo | purge NAME/PATH",
+            "Adds, changes, removes or rolls back a shared folder", .run = run_folder,
+            .options = options, .arguments = {2, 2, "add change rm restore " FOLDER_VERSION_VERBS},
             .note = "People you do not name keep their permissions. Giving someone access to a "
                     "folder also gives them access to the app. The rm subcommand does not delete "
                     "files immediately, so you can undo it with restore.",
             .examples = "ppn folder add payroll --write anna --read ben\n"
                         "ppn folder change payroll --none ben\n"
-                        "ppn folder rm payroll\n");
+                        "ppn folder rm payroll\n"
+                        "ppn folder rollback Shared/Offers --to 2026-01-31\n");

@@ -6,6 +6,9 @@
 #include "backup/restic/restic_snapshot.h"
 #include "cli/backup/cli_repository.h"
 
+/* Parses a local day or minute, which stands for its end. */
+bool cli_restore_parse_time(const char *text, int64_t *until_ms);
+
 /* Chooses a backup of the VM as `ppn restore` does; `at` may be NULL. Gives its id and the key of
  * its place, and returns an exit code. */
 int cli_restore_choose(struct cli *cli, const char *vm, const char *place, const char *at,

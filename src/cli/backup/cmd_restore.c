@@ -30,21 +30,26 @@ struct restore {
     json_t *vms;           /* the VMs that the pool has now */
 };
 
-/* Parses --at: the prefix of a backup's id, or a day or minute, which stands for its end. */
-static bool read_at(struct restore *restore, const char *text)
+bool cli_restore_parse_time(const char *text, int64_t *until_ms)
 {
     struct tm date = {.tm_hour = 23, .tm_min = 59, .tm_sec = 59, .tm_isdst = -1};
+    const char *rest = strptime(text, "%Y-%m-%d", &date);
+    if (rest != NULL && (*rest == ' ' || *rest == 'T'))
+        rest = strptime(rest + 1, "%H:%M", &date);
+    int day = date.tm_mday;
+    *until_ms = (int64_t)mktime(&date) * 1000 + 999;
+    return rest != NULL && *rest == '\0' && date.tm_mday == day;
+}
+
+/* Parses --at: the prefix of a backup's id, or a time. */
+static bool read_at(struct restore *restore, const char *text)
+{
     size_t size = strlen(text);
     if (size >= ID_MIN && strspn(text, "0123456789abcdef") == size) {
         restore->id = text;
         return true;
     }
-    const char *rest = strptime(text, "%Y-%m-%d", &date);
-    if (rest != NULL && (*rest == ' ' || *rest == 'T'))
-        rest = strptime(rest + 1, "%H:%M", &date);
-    int day = date.tm_mday;
-    restore->until_ms = (int64_t)mktime(&date) * 1000 + 999;
-    return rest != NULL && *rest == '\0' && date.tm_mday == day;
+    return cli_restore_parse_time(text, &restore->until_ms);
 }
 
 /* ---- choosing ---- */

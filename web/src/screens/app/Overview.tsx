@@ -16,6 +16,7 @@ import { usePorts } from "../vm/Address";
 import { Room } from "../vm/Room";
 import { SyncCard } from "../vm/Sync";
 import { portPlaces } from "../vm/words";
+import { Alarms } from "./Alarms";
 import { AppAddress } from "./AppAddress";
 import { LoginsDialog } from "./Logins";
 import { MovingIn } from "./MovingIn";
@@ -23,6 +24,7 @@ import { publishedShare } from "./office";
 import { AppProblems, Asking, Buttons, Contents, Entries } from "./Parts";
 import { type AppStatus, type CardName, flushing, isEmpty, type Part, partOf } from "./status";
 import { type App, useApp } from "./useApp";
+import { VersionButtons } from "./VersionFiles";
 
 interface Props {
   vm: Vm;
@@ -157,6 +159,7 @@ function Versions({ vm, app, part }: Props & { part: Part }) {
         </p>
       )}
       <div class="row">
+        <VersionButtons app={app} />
         <FromBackup vm={vm} />
         <Buttons app={app} actions={part.actions} />
       </div>
@@ -218,6 +221,7 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
   return (
     <>
       <AppProblems app={app} />
+      <Alarms app={app} />
       {app.status?.outdated && isShare(vm) && <Outdated vm={vm} />}
       <div class="columns">
         <AddressCard vm={vm} app={app} />

@@ -62,6 +62,7 @@ export interface Job {
   name: string;
   label: string;
   state: string;
+  kind?: string;
   done?: number;
   total?: number;
   unit?: string;
@@ -131,6 +132,7 @@ export type Part = Pick<AppStatus, "facts" | "entries" | "actions" | "jobs">;
 export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "other";
 
 function cardOfKind(kind = ""): CardName {
+  if (kind === "alarm") return "login"; // That card lists no entries, and each alarm has a card of its own.
   if (kind === "home" || kind === "removed") return "folder";
   return kind === "folder" || kind === "login" || kind === "version" || kind === "import" ? kind : "other";
 }
@@ -148,7 +150,7 @@ export function partOf(status: AppStatus, card: CardName): Part {
     facts: status.facts.filter((fact) => cardOfFact(fact) === card),
     entries: status.entries.filter(({ kind }) => cardOfKind(kind) === card),
     actions: status.actions.filter(({ name, kind, entry }) => !entry && !bound.includes(name) && cardOfKind(kind) === card),
-    jobs: status.jobs.filter((job) => cardOfKind(actionsOf(status, job)[0]?.kind) === card),
+    jobs: status.jobs.filter((job) => cardOfKind(job.kind ?? actionsOf(status, job)[0]?.kind) === card),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, path, request, send, toError } from "../../api/client";
 import { bytes, count, dateTime } from "../../lib/format";
@@ -18,7 +19,7 @@ interface Entry {
   message?: string;
 }
 
-type Listing = Entry & { files?: Entry[]; omitted?: number; incomplete?: boolean; data?: string };
+export type Listing = Entry & { files?: Entry[]; omitted?: number; incomplete?: boolean; data?: string };
 
 interface Checked {
   unreadable: { path: string; message: string }[];
@@ -39,6 +40,8 @@ interface Props {
   top: string;
   /** The VM that takes files back, and what `route` stands for. */
   back?: { vm: string; backup?: string; snapshot?: string };
+  /** For files that an app lists itself, with its own buttons. `route` then only tells one source from another. */
+  own?: { list: (query: string) => Promise<Listing>; buttons: (names: string[]) => ComponentChildren };
 }
 
 /** More rows would make the page slow. The search finds the others. */
@@ -97,7 +100,7 @@ const detail = (entry: Entry) =>
           .join(", ");
 
 /** `list` first asks without waiting, to learn what it would wait for. An older node calls that invalid. */
-function useList(route: string) {
+function useList({ route, own }: Props) {
   const [waiting, setWaiting] = useState("");
   const list = (asked: string, stop: AbortSignal) =>
     request<Listing>("GET", `${route}/files${asked}&wait=false`, undefined, stop).catch((thrown: unknown) => {
@@ -106,7 +109,7 @@ function useList(route: string) {
       if (code === "busy") setWaiting(`Waiting: ${message}.`);
       return request<Listing>("GET", `${route}/files${asked}`, undefined, stop).finally(() => setWaiting(""));
     });
-  return { list, waiting };
+  return { list: own?.list ?? list, waiting };
 }
 
 interface RowProps {
@@ -116,9 +119,11 @@ interface RowProps {
   onOpen: () => void;
   onDownload: () => Promise<void>;
   onPutBack: (() => Promise<void>) | undefined;
+  /** They replace the usual buttons. */
+  buttons: ComponentChildren;
 }
 
-function Row({ entry, where, onOpen, onDownload, onPutBack }: RowProps) {
+function Row({ entry, where, onOpen, onDownload, onPutBack, buttons }: RowProps) {
   const whole = entry.type === "folder" || entry.type === "file";
   return (
     <li>
@@ -147,7 +152,8 @@ function Row({ entry, where, onOpen, onDownload, onPutBack }: RowProps) {
           Restore
         </Button>
       )}
-      {whole && (
+      {buttons}
+      {whole && !buttons && (
         <Button small kind="quiet" label={`Download ${entry.name}`} onClick={onDownload}>
           Download
         </Button>
@@ -284,7 +290,7 @@ export function Files(props: Props) {
   const { route, top, back } = props;
   const [chosen, setChosen] = useState<string[]>();
   const [{ wanted, deep }, setSearch] = useState({ wanted: "", deep: false });
-  const { list, waiting } = useList(route);
+  const { list, waiting } = useList(props);
   const { lacking, outcome, task, download, putBack, forget } = useFetch(props, list);
   const { home, parts, data, error, searched, searching, shown } = useFolder(props, list, chosen, wanted, deep);
   const open = (names: string[]) => {
@@ -313,6 +319,7 @@ export function Files(props: Props) {
         onOpen={() => open(names)}
         onDownload={() => download(names, folder)}
         onPutBack={back && inData ? () => putBack(names, folder) : undefined}
+        buttons={props.own?.buttons(names)}
       />
     );
   };
@@ -322,7 +329,7 @@ export function Files(props: Props) {
       <ErrorNote error={error ?? searched.error} />
       {lacking && <Unreadable {...lacking} />}
       <Outcome task={task} outcome={outcome} />
-      {(waiting !== "" || (!data && !error)) && <Loading text={waiting || "Reading the disk. The first folder may take a minute."} />}
+      {(waiting !== "" || (!data && !error)) && <Loading text={waiting || (props.own ? "Loading files" : "Reading the disk. The first folder may take a minute.")} />}
       {data?.files && (
         <form class="row" onSubmit={searchAll}>
           <Search label="Find in this folder" value={wanted} onInput={(text) => setSearch({ wanted: text, deep: false })} />
@@ -337,7 +344,7 @@ export function Files(props: Props) {
       )}
       {data && !searching && found.length === 0 && <p class="muted">Nothing here.</p>}
       <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
-      {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.</p>}
+      {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. {props.own ? "Search to find them." : "Search, or download the whole folder."}</p>}
     </div>
   );
 }

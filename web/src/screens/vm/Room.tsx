@@ -57,6 +57,8 @@ export function GrowDisk({ vm, onClose }: VmDialog) {
 export function Room({ vm }: { vm: Vm }) {
   const usage = vm.disk_usage;
   const isShort = usage && usageTone(usage) !== "busy";
+  // After an error, the recycle bins and old versions may have the only good copies.
+  const hasError = vm.app_problems?.some(({ severity }) => severity === "error");
   const kind = isShort ? "primary" : "plain";
   const dialog = (close: () => void) => <GrowDisk vm={vm} onClose={close} />;
   const grow = (
@@ -72,8 +74,8 @@ export function Room({ vm }: { vm: Vm }) {
             <strong>{bytes(Math.max(0, usage.total_bytes - usage.used_bytes))}</strong> free
           </p>
           <UsageMeter usage={usage} />
-          {isShare(vm) && usage.grows_live && isShort && (
-            <p class="hint">Deleted files still use disk space. To free it, select “Empty the recycle bins”, then “Remove old versions”.</p>
+          {isShare(vm) && usage.grows_live && isShort && !hasError && (
+            <p class="hint">Deleted and overwritten files still use disk space. Once you are sure that your current files are intact, you can free it under “Previous versions”.</p>
           )}
         </div>
       ) : (

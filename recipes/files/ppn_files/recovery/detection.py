@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: ISC
+"""Decides when a login's changes amount to a mass change. Nothing here reads or writes.
+
+    quiet -> alarm   within WINDOW_S, the login changes MANY_FILES files, or FEW_FILES that are half of a folder
+    alarm -> alarm   further changes are added at once, or after a pause of PAUSE_S only if they are many again
+    alarm -> quiet   only when the owner dismisses it
+
+Invariant: for every change that an alarm counts, it holds the last version that was saved before that change.
+"""
+
+import dataclasses
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ..common import Json
+
+WINDOW_S = 24 * 3600
+PAUSE_S = 3600
+MANY_FILES = 100
+FEW_FILES = 20
+BURST_GAP_S = 600
+COUNTED_MAX = 200_000  # beyond this, an alarm may count a file twice
+
+
+class Change(NamedTuple):
+    """A file of `version` was overwritten, renamed or deleted."""
+
+    time: int
+    directory: str  # of its folder
+    file: int  # a hash of its path, because saving a document often gives it a new inode
+    version: int
+
+
+def without_earlier_work(changes: list[Change]) -> list[Change]:
+    """Drop the few changes that came long before a burst, so that the suggested rollback keeps that ordinary work."""
+    latest = changes[len(changes) // 2:]
+    long_gap = max(BURST_GAP_S, latest[-1].time - latest[0].time)
+    starts = [at for at in range(1, len(changes) // 5 + 1) if changes[at].time - changes[at - 1].time > long_gap]
+    return changes[max(starts, default=0):]
+
+
+@dataclasses.dataclass
+class Detector:
+    """The alarms, and the changes that no alarm covers yet. Both are indexed by login."""
+
+    alarms: dict[str, Json]
+    recent: dict[str, list[Change]]
+    counted: set[int]
+    count_files: Callable[[int, str], int]  # in a version and a directory; it may stop above 2 * MANY_FILES
+
+    def add(self, login: str, change: Change) -> None:
+        """Record a change, and raise or extend the login's alarm if necessary."""
+        if login in self.alarms and abs(change.time - self.alarms[login]["last"]) < PAUSE_S:
+            self._count(login, change)
+            return
+
+        # A clock that goes back must not keep old changes in the window for years.
+        window = [old for old in self.recent.get(login, []) if abs(change.time - old.time) <= WINDOW_S]
+        if all(old.file != change.file for old in window):
+            window.append(change)
+        self.recent[login] = window
+
+        if self._is_mass_change(window):
+            self._raise(login, self.recent.pop(login))
+
+    def _is_mass_change(self, window: list[Change]) -> bool:
+        here = [change for change in window if change.directory == window[-1].directory]
+        return len(window) >= MANY_FILES or (len(here) >= FEW_FILES and
+                                             2 * len(here) >= self.count_files(here[0].version, here[0].directory))
+
+    def _raise(self, login: str, window: list[Change]) -> None:
+        burst = without_earlier_work(window)
+        alarm = self.alarms.setdefault(login, {"since": burst[0].time, "folders": {}, "held": []})
+        alarm["held"] = sorted({*alarm["held"], *(change.version for change in window)})
+        for change in burst:
+            self._count(login, change)
+
+    def _count(self, login: str, change: Change) -> None:
+        alarm = self.alarms[login]
+        alarm["last"] = change.time
+        if change.version not in alarm["held"]:
+            alarm["held"].append(change.version)
+
+        folder = alarm["folders"].setdefault(change.directory, {"files": 0, "version": change.version})
+        key = hash((login, alarm["since"], change.file))
+        folder["files"] += key not in self.counted
+        if len(self.counted) >= COUNTED_MAX:
+            self.counted.clear()
+        self.counted.add(key)

@@ -1,0 +1,73 @@
+// Guides the owner through the answer to a mass-change alarm.
+import { Badge, Button, Card, toast } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { ActionsOf } from "./Actions";
+import { RollbackDialog } from "./Rollback";
+import { type Entry, factsLine } from "./status";
+import type { App } from "./useApp";
+import { alarmsOf, foldersOf, loginState } from "./versions";
+
+function Step({ title, hint }: { title: string; hint: string }) {
+  return (
+    <div>
+      <strong>{title}</strong>
+      <span class="hint">{hint}</span>
+    </div>
+  );
+}
+
+function Suspend({ app, login }: { app: App; login: string }) {
+  const state = loginState(app.status, login);
+  if (state !== "active") return <Badge tone="good" word={state === "suspended" ? "Suspended" : "Removed"} />;
+
+  const suspend = async () => {
+    const { message } = await app.act("login-suspend", { name: login }).finally(app.reload);
+    if (message) toast(message);
+  };
+  return (
+    <Button small kind="danger" onClick={suspend}>
+      Suspend {login}
+    </Button>
+  );
+}
+
+function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
+  return (
+    <Card title={`Mass change by ${alarm.name}`}>
+      <p class="muted">{factsLine(alarm.facts?.filter(({ name }) => name !== "folder"))}</p>
+      <ul class="rows">
+        <li>
+          <Step
+            title="1. Stop the changes"
+            hint="Suspend the login, and disconnect its computer from the network. You can resume the login later under “Show logins”."
+          />
+          <Suspend app={app} login={alarm.name} />
+        </li>
+        <li>
+          <Step title="2. Get the files back" hint="You see what will change first, and you can undo a rollback. It also works on a full disk." />
+          <div class="row">
+            {foldersOf(alarm).map((name) => (
+              <Opens key={name} small dialog={(close) => <RollbackDialog app={app} first={{ name }} onClose={close} />}>
+                Roll back <bdi>{name}</bdi>
+              </Opens>
+            ))}
+          </div>
+        </li>
+        <li>
+          <Step title="3. Check the files, and dismiss the alarm" hint="If the change was intended, this is the only step that you need." />
+          <ActionsOf app={app} subject={alarm} />
+        </li>
+      </ul>
+    </Card>
+  );
+}
+
+export function Alarms({ app }: { app: App }) {
+  return (
+    <>
+      {alarmsOf(app.status).map((alarm) => (
+        <Alarm key={alarm.name} app={app} alarm={alarm} />
+      ))}
+    </>
+  );
+}
