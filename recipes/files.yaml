@@ -19,6 +19,7 @@ settings:
 files:
   /usr/local/sbin/files: {from: files/files}
   /usr/local/lib/shared-folders/ppn_files: {from: files/ppn_files}
+  /usr/local/lib/shared-folders/free-space: {from: files/free-space}
   /etc/samba/smb.conf: {from: files/smb.conf}
   /etc/avahi/services/files.service: |
     <?xml version="1.0"?>
@@ -99,6 +100,33 @@ files:
     Nice=10
     [Install]
     WantedBy=multi-user.target
+  /etc/systemd/system/files-sizes.service: |
+    [Unit]
+    Description=Measure the shared folders and enforce their quotas
+    After=srv-folders.mount
+    StartLimitIntervalSec=0
+    [Service]
+    ExecStart=/usr/local/sbin/files sizes-watch
+    Restart=always
+    RestartSec=10
+    [Install]
+    WantedBy=multi-user.target
+  /etc/systemd/system/files-scrub.service: |
+    [Unit]
+    Description=Check the shared folders for damaged files
+    After=srv-folders.mount
+    StartLimitIntervalSec=0
+    [Service]
+    ExecStart=/usr/local/sbin/files scrub
+    IOSchedulingClass=idle
+    Nice=10
+  # The service decides whether a scrub is due.
+  /etc/systemd/system/files-scrub.timer: |
+    [Timer]
+    OnBootSec=15min
+    OnCalendar=22:00
+    [Install]
+    WantedBy=timers.target
   /etc/systemd/system/files-recycle.service: |
     [Unit]
     Description=Delete old files from the recycle bins
@@ -127,6 +155,8 @@ setup: |
   files setup
   systemctl --quiet enable files-watch files-rollback
   systemctl restart files-watch
+  systemctl --quiet enable files-sizes files-scrub.timer
+  systemctl --no-block restart files-sizes files-scrub files-scrub.timer
   systemctl try-restart wsdd2 avahi-daemon
   ! systemctl --quiet is-active systemd-resolved || systemctl restart systemd-resolved
   systemctl --quiet enable --now smbd nmbd wsdd2 avahi-daemon files-versions.timer files-recycle.timer files-import

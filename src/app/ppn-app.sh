@@ -571,6 +571,31 @@ own_findings() {
     esac
 }
 
+# Warns from six months before the system's security updates end. Debian's os-release does not state that date, but its
+# long-term support ends on 30 June of every second year: in 2028 for Debian 12, and in 2030 for Debian 13.
+support_problem() (
+    ID='' VERSION_ID='' SUPPORT_END=''
+    # shellcheck source=/dev/null
+    [ ! -f /etc/os-release ] || . /etc/os-release
+    case $ID:$VERSION_ID:$SUPPORT_END in
+    *:2[0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]) ;;
+    debian:11:) SUPPORT_END=2026-08-31 ;;
+    debian:[1-9][0-9]:) SUPPORT_END=$((2004 + 2 * VERSION_ID))-06-30 ;;
+    *) exit 0 ;;
+    esac
+
+    # Dates are compared as numbers of the form YYYYMMDD. In the first half of a year, six months earlier is in the year before.
+    month_day=${SUPPORT_END#*-} today=$(date -u +%Y%m%d)
+    last_day=${SUPPORT_END%%-*}${month_day%-*}${month_day#*-}
+    system="its operating system" advice="Move its data to a new app with a newer system."
+    [ "$ID" != debian ] || system="Debian $VERSION_ID"
+    if [ "$today" -gt "$last_day" ]; then
+        echo "problem support-ended warning Security updates for $system ended on $SUPPORT_END. $advice"
+    elif [ "$today" -ge $((last_day % 10000 > 700 ? last_day - 600 : last_day - 9400)) ]; then
+        echo "problem support-ending warning Security updates for $system end on $SUPPORT_END. $advice"
+    fi
+)
+
 # During a setup the recipe is asked only why its app does not answer.
 findings() { # ok|failed
     { is_interrupted && [ "$1" = ok ] && text_of "$state/errors"; } || own_findings || [ "$1" = failed ] ||
@@ -580,6 +605,7 @@ findings() { # ok|failed
     [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new room on its disk. Restart it."
     ! has_stale_logins ||
         echo "problem people-failed warning People whom you remove keep their logins, and new ones get none. Set the app up again."
+    support_problem || :
 }
 
 # The node keeps only 4 KiB of the port, and three problems (base/guest_report.h). Errors come first.

@@ -20,6 +20,7 @@ root=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
 fail() { echo "FAILED: $*" && exit 1; }
 export PATH=/usr/local/sbin:/usr/sbin:/usr/bin LC_ALL=C.UTF-8 PPN_LOGINS=/var/lib/ppn-app/logins PASSWORD='the owner "1"'
+unset PYTHONDONTWRITEBYTECODE # Otherwise every command would compile the whole program again.
 owner="owner%$PASSWORD" data=/srv/folders/data
 for program in smbd smbclient mkfs.btrfs; do command -v $program >/dev/null || { echo "skipped: needs $program"; exit 77; }; done
 grep -qw btrfs /proc/filesystems || modprobe btrfs

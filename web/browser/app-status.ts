@@ -28,6 +28,7 @@ export const FOLDERS: AppStatus = {
   actions: [
     { name: "folder-add", label: "Add a folder", kind: "folder", fields: [NAME, ...ACCESS] },
     { name: "folder-change", label: "Change", kind: "folder", entry: true, fields: ACCESS },
+    { name: "folder-quota", label: "Set the quota", kind: "folder", entry: true },
     { name: "password-reset", label: "New password", kind: "login", entry: true },
     { name: "import-usb", label: "Copy from a USB disk", kind: "import", fields: [{ name: "disk", label: "Disk", type: "choice" }] },
     { name: "import-repeat", label: "Copy again", kind: "import", entry: true },

@@ -98,7 +98,7 @@ async function herLogin(page: Page): Promise<void> {
   await page.getByText("smb://192.168.1.40").first().waitFor();
   await page.getByRole("listitem").filter({ hasText: "payroll" }).getByText("Read only").waitFor();
   await look(page, "app-person");
-  await button(page, "Your login for files").click();
+  await button(page, "Your login for Shared folders").click();
   await page.getByRole("dialog").getByText("p4x9-stand-in").waitFor();
   assert.equal(await page.getByText("k7m2-stand-in").count(), 0);
   assert.doesNotMatch(`${await page.title()} ${(await page.locator("body").textContent()) ?? ""}`, /VM/);

@@ -116,7 +116,7 @@ async function employee(page: Page, here: Visit): Promise<void> {
   await phone.getByText("Steps for Windows").click();
   await phone.getByLabel("Steps for").selectOption("ios");
   await pictures(phone, "employee");
-  await button(phone, "Your login for files").click();
+  await button(phone, "Your login for Shared folders").click();
   assert.equal(await shownLogin(phone.getByRole("dialog")), noted("Ben"));
   await button(phone, /^New password/).click();
   assert.doesNotMatch(await phone.locator("body").innerText(), /VM|[Aa]nna/);

@@ -29,8 +29,14 @@ async function address(page: Page, report: Report): Promise<void> {
 }
 
 async function rightsAndFailures(page: Page): Promise<void> {
-  await button(page, "Change: payroll").click();
   const hers = page.getByRole("dialog").getByLabel(PERSON.name);
+  await button(page, "Change: Shared").click();
+  assert.deepEqual(await hers.locator("option").allInnerTexts(), ["Read and write"]);
+  await page.getByRole("dialog").getByLabel("Everyone").selectOption("none");
+  assert.equal(await hers.inputValue(), "none");
+  await confirm(page, "Cancel");
+
+  await button(page, "Change: payroll").click();
   assert.equal(await hers.inputValue(), "read");
   await hers.selectOption("none");
   assert.deepEqual(await submitted(page, "Change", "/folder-change"), { fields: { name: "payroll", rights: { [PERSON.id]: "none" } } });

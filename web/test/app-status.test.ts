@@ -39,6 +39,18 @@ test("a person has at least what everyone has", () => {
   assert.equal(rightsLine({ ...folder, everyone: "write", rights: { [PERSON.id]: "read" } }, [PERSON]), "Read and write: everyone");
 });
 
+test("a suspended person is shown without access", () => {
+  const entry: Entry = { ...folder, overrides: { [PERSON.id]: "none" } };
+  assert.equal(rightsLine(entry, [PERSON]), "Read only: everyone except Jürgen");
+});
+
+test("a quota is sent only when it was edited or cleared", () => {
+  const action: AppAction = { name: "folder-quota", label: "", fields: [{ name: "quota", label: "", type: "text" }] };
+  const entry: Entry = { ...folder, facts: [{ name: "quota", label: "", type: "bytes", value: 12345678 }] };
+  assert.deepEqual(fieldsToSend(action, {}, entry), { name: "plans" });
+  assert.deepEqual(fieldsToSend(action, { quota: "" }, entry), { name: "plans", quota: "" });
+});
+
 test("a form sends its defaults, but not what an entry has already", () => {
   const [add, change] = FOLDERS.actions as [AppAction, AppAction];
   assert.deepEqual(fieldsToSend(add, { name: "a" }), { name: "a", everyone: "none", rights: {} });

@@ -8,14 +8,14 @@ import subprocess
 import sys
 from typing import Any
 
-from . import common, convert, folders, people, recycle, store, versions, volume
+from . import address, common, convert, folders, people, recycle, scanners, scrub, sizes, store, versions, volume
 from .common import Command, Json, Refused, Request
 from .incoming import jobs, restore
 from .recovery import alarms, browse, fetched, rollback, watch, worker
 
-# Each may have status(), a cheap problems(), a repeatable migrate() for the end of each setup, ACTIONS and COMMANDS.
-MODULES = [volume, convert, folders, people, versions, recycle, jobs, restore]
-MODULES = [alarms, *MODULES, watch, browse, rollback, fetched, worker]  # The pool sees only the first three problems.
+# Each may have status(), a cheap problems(), ACTIONS and COMMANDS. The pool sees only the first three problems.
+MODULES = [alarms, volume, convert, folders, people, address, sizes, versions, recycle, jobs, restore, watch, browse,
+           rollback, fetched, worker, scanners, scrub]
 ACTIONS_OF_PEOPLE = {"password-reset"}
 FAILURES = (Refused, OSError, subprocess.SubprocessError)
 
@@ -46,8 +46,6 @@ def setup(_: list[str]) -> None:
                    common.ACCOUNT)
     convert.setup()
     folders.setup()
-    for migrate in offered("migrate"):
-        migrate()
 
 
 def problems() -> list[Json]:

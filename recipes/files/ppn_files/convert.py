@@ -101,9 +101,9 @@ def check() -> None:
     if any(survey.other_links.values()):
         staying = {info.st_ino: info.st_blocks * 512
                    for tree in trees for _, info in _walk(tree) if survey.other_links[info.st_ino]}
-    # btrfs hands out room in large block groups, and keeps a checksum of each block.
-    slack = max(volume.SIZE_MIN, min(3 * GIB, volume.space(IMAGE.parent)[1] // 16)) + survey.data_bytes // 500
-    needed = survey.largest_bytes + survey.metadata_bytes + sum(staying.values()) + slack
+    # btrfs hands out room in large block groups, and keeps a checksum of each block. Metadata is stored twice.
+    slack = max(volume.SIZE_MIN, min(3 * GIB, volume.space(IMAGE.parent)[1] // 16)) + survey.data_bytes // 250
+    needed = survey.largest_bytes + 2 * survey.metadata_bytes + sum(staying.values()) + slack
     volume.need_spare(needed, "to convert the shared folder")
 
 

@@ -6,7 +6,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from . import common, people, recycle, samba, store
+from . import common, people, quota, recycle, samba, sizes, store
 from .common import DATA, Action, Json, Refused, Request, Status, fact, field
 from .model import MAX_FOLDERS, OWNER, RIGHTS, Config, Folder, checked_name
 
@@ -59,17 +59,35 @@ def set_rights(config: Config, folder: Folder, request: Request) -> None:
     for person, right in rights.items():
         if right == "none":
             folder.rights.pop(person, None)
-        elif person in config.logins and person != OWNER:
+        elif person in config.people():
             folder.rights[person] = right
         else:
             raise Refused("not_found", "One of these people has no login here. Give them access to this app first.",
                           "rights")
 
 
-def answer(folder: Folder, verb: str) -> Json:
+def apply_quota(config: Config, folder: Folder) -> None:
+    """Judge a folder afresh after its quota was set, so that a larger quota takes effect at once."""
+    folder.restriction = quota.restriction("", config.quota_of(folder), sizes.known().get(folder.directory, 0))
+
+
+def set_quota(config: Config, folder: Folder, request: Request) -> None:
+    """Set the quota, if the request has one."""
+    if request.fields.get("quota") is not None:
+        folder.quota = quota.parse(request.text("quota", ""))
+        apply_quota(config, folder)
+
+
+def answer(folder: Folder, verb: str, request: Request) -> Json:
     """Confirm a change, and remind of the right that no person's own right can lower."""
-    note = {"none": "", "read": " Everyone can read it.", "write": " Everyone can read and write in it."}
-    return {"message": f'The folder "{folder.name}" was {verb}.{note[folder.everyone]}', "name": folder.name}
+    notes = {"none": "", "read": " Everyone can read it.", "write": " Everyone can read and write in it."}
+    note = notes[folder.everyone]
+    asked = request.fields.get("rights") or {}
+    if any(RIGHTS.index(right) < RIGHTS.index(folder.everyone) for right in asked.values()):
+        note += " That includes the people you gave less access. To restrict them, lower the permission for everyone."
+    if folder.restriction:
+        note += " It has reached its quota, so files cannot be saved in it."
+    return {"message": f'The folder "{folder.name}" was {verb}.{note}', "name": folder.name}
 
 
 def find_ordinary(config: Config, request: Request) -> Folder:
@@ -81,26 +99,52 @@ def find_ordinary(config: Config, request: Request) -> Folder:
     return folder
 
 
+def add_to(config: Config, name: str) -> Folder:
+    """Check a new folder's name, and add the folder to a change that is in progress."""
+    if sum(not folder.person for folder in config.folders) >= MAX_FOLDERS:
+        raise Refused("conflict", f"You have reached the limit of {MAX_FOLDERS} folders, including removed ones. "
+                      "Create a subfolder in an existing folder instead.")
+    return config.add(checked_name(name, other_names(config), "name"))
+
+
 def add(request: Request) -> Json:
     """Add a folder."""
     common.need_volume()
     with store.change() as config:
-        if sum(not folder.person for folder in config.folders) >= MAX_FOLDERS:
-            raise Refused("conflict", f"You have reached the limit of {MAX_FOLDERS} folders, including removed ones. "
-                          "Create a subfolder in an existing folder instead.")
-        folder = config.add(checked_name(request.text("name"), other_names(config), "name"))
+        folder = add_to(config, request.text("name"))
         set_rights(config, folder, request)
-    return answer(folder, "added")
+        set_quota(config, folder, request)
+    return answer(folder, "added", request)
 
 
 def change(request: Request) -> Json:
-    """Change a folder's name or rights."""
+    """Change a folder's name, permissions or quota. Of a personal folder, only the quota can be changed."""
     with store.change() as config:
-        folder = find_ordinary(config, request)
+        only_quota = request.fields.keys() == {"name", "quota"}
+        folder = config.find(request.text("name")) if only_quota else find_ordinary(config, request)
         if (name := request.text("new_name", folder.name)) != folder.name:
             folder.name = checked_name(name, other_names(config, folder), "new_name")
         set_rights(config, folder, request)
-    return answer(folder, "changed")
+        set_quota(config, folder, request)
+    return answer(folder, "changed", request)
+
+
+def change_quota(request: Request) -> Json:
+    """Change only a folder's quota."""
+    return change(Request({"name": request.text("name"), "quota": request.fields.get("quota")}))
+
+
+def change_home_quota(request: Request) -> Json:
+    """Set the quota of all personal folders that have none of their own, including future ones."""
+    with store.change() as config:
+        config.home_quota = quota.parse(request.text("quota"))
+        homes = [folder for folder in config.folders if folder.person and not folder.quota]
+        for folder in homes:
+            apply_quota(config, folder)
+
+    full = ", ".join(folder.name for folder in homes if folder.restriction and not folder.removed)
+    return {"message": f"The default quota for personal folders was {'set' if config.home_quota else 'removed'}."
+                       + (f" These folders have already reached it: {full}." if full else "")}
 
 
 def remove(request: Request) -> Json:
@@ -119,7 +163,8 @@ def restore(request: Request) -> Json:
         folder.name = checked_name(request.text("new_name", folder.name), other_names(config), "new_name")
         folder.removed, folder.person = 0, ""
         set_rights(config, folder, request)
-    return answer(folder, "shared again")
+        apply_quota(config, folder)
+    return answer(folder, "shared again", request)
 
 
 def delete(request: Request) -> Json:
@@ -134,17 +179,26 @@ def delete(request: Request) -> Json:
     return {"message": f'The folder "{folder.name}" was deleted. {recycle.ROOM_NOTE}'}
 
 
-def entry(config: Config, folder: Folder) -> Json:
+def entry(config: Config, folder: Folder, size: int | None) -> Json:
     """Describe a folder. The rights of people who have left are kept for their return, but not shown."""
-    rights = {person: right for person, right in folder.rights.items() if person in config.logins}
+    facts = sizes.facts(config, folder, size)
     if folder.removed:
         return {"kind": "removed", "name": folder.name, "actions": ["folder-restore", "folder-delete"],
-                "facts": [fact("removed", "Removed", "time", folder.removed)]}
+                "facts": [fact("removed", "Removed", "time", folder.removed), *facts]}
+
+    if scanners := [login.user for login in config.logins.values() if login.scans_to == folder.directory]:
+        facts.append(fact("scanners", "Scanners with access", "text", ", ".join(scanners)))
+    # "rights" has what the owner granted. "overrides" has what applies instead, wherever the two differ.
+    rights = {folder.person: "write"} if folder.person else {
+        person: right for person, right in folder.rights.items() if person in config.logins}
+    overrides = {person: right for person in config.people()
+                 if (right := config.access(folder, person)) != rights.get(person, folder.everyone)}
+    shared = {"name": folder.name, "everyone": folder.everyone, "rights": rights, "overrides": overrides,
+              "facts": facts}
+
     if folder.person:
-        return {"kind": "home", "name": folder.name, "person": folder.person, "everyone": "none",
-                "rights": {folder.person: "write"}, "actions": []}
-    return {"kind": "folder", "name": folder.name, "everyone": folder.everyone, "rights": rights,
-            "actions": ["folder-change", "folder-remove"]}
+        return {"kind": "home", **shared, "person": folder.person, "actions": ["folder-quota"]}
+    return {"kind": "folder", **shared, "actions": ["folder-change", "folder-remove"]}
 
 
 def forms() -> list[Json]:
@@ -155,12 +209,17 @@ def forms() -> list[Json]:
                      help="The minimum access for everyone, including people you add later.")
     rights = field("rights", "People", "rights", help='The login "owner" can always read and write.')
     new_name = field("new_name", "Name")
+    limit = field("quota", "Quota", help='The maximum size, including the recycle bin: for example 20G, or "none".')
     return [
         {"name": "folder-add", "label": "Add a folder", "kind": "folder",
-         "fields": [field("name", "Name", required=True), {**everyone, "default": "none"}, rights]},
+         "fields": [field("name", "Name", required=True), {**everyone, "default": "none"}, rights, limit]},
         {"name": "folder-change", "label": "Change", "kind": "folder", "entry": True,
          "help": "People whose access changes are disconnected for a moment, so they should save their files first.",
-         "fields": [new_name, everyone, rights]},
+         "fields": [new_name, everyone, rights, limit]},
+        {"name": "folder-quota", "label": "Set the quota", "kind": "folder", "entry": True, "fields": [limit],
+         "help": "A personal folder without its own quota uses the default quota, if you have set one."},
+        {"name": "home-quota", "label": "Set a default quota", "kind": "home", "fields": [{**limit, "required": True}],
+         "help": "It applies to each personal folder without its own quota, including those of people you add later."},
         {"name": "folder-remove", "label": "Remove", "kind": "folder", "entry": True, "danger": True, "fields": [],
          "help": "The folder will no longer be shared. Its files are kept, and you can restore it later."},
         {"name": "folder-restore", "label": "Restore", "kind": "folder", "entry": True, "fields": [new_name],
@@ -173,9 +232,10 @@ def forms() -> list[Json]:
 
 def status() -> Status:
     """List the folders, and the names under which the office finds them."""
-    config = store.read()
+    config, known = store.read(), sizes.known()
     host = os.uname().nodename.partition(".")[0]
-    return {"entries": [entry(config, folder) for folder in config.folders], "actions": forms(),
+    return {"entries": [entry(config, folder, known.get(folder.directory)) for folder in config.folders],
+            "actions": forms(),
             "facts": [fact("windows-name", "Name for Windows", "text", host.upper()[:NETBIOS_NAME_LENGTH]),
                       fact("mdns-name", "Name for Macs and phones", "text", f"{host}.local"),
                       fact("flushes-writes", "Saves files immediately", "text",
@@ -193,4 +253,5 @@ def problems() -> list[Json]:
 
 
 ACTIONS: dict[str, Action] = {"folder-add": add, "folder-change": change, "folder-remove": remove,
-                              "folder-restore": restore, "folder-delete": delete}
+                              "folder-restore": restore, "folder-delete": delete, "folder-quota": change_quota,
+                              "home-quota": change_home_quota}

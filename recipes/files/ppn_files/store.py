@@ -79,7 +79,8 @@ def share_of(config: Config, folder: Folder) -> Json:
     return {"directory": folder.directory, "everyone": folder.everyone,
             "users": {user: right for user, right in rights.items() if right != "none"},
             "barred": [user for user, right in rights.items() if right == "none" != folder.everyone],
-            "permission": permission, "has_quota": config.quota_of(folder) > 0, **common.load("sync")}
+            "permission": permission, "has_quota": config.quota_of(folder) > 0, "old_protocols": config.old_scanners,
+            **common.load("sync")}
 
 
 def access(shares: Json, name: str, user: str) -> tuple[str, str, str] | None:

@@ -16,6 +16,7 @@ SIZE_MIN = 256 * MIB  # btrfs resizes to nothing smaller
 GROWTH_MIN = 16 * MIB
 ALLOCATION_STEP = 128 * MIB
 RESERVE_MAX = 2 * GIB
+SYSTEM_GROUP = 32 * MIB
 TRIM_INTERVAL_S = 7 * 86400
 FSTAB = Path("/etc/fstab")
 # With access times, reading would cost room in each version. A discard gives up preallocated room, so only trim() sends
@@ -78,8 +79,8 @@ def _create() -> None:
     need_spare(SIZE_MIN, "for the folders")
     new.touch(0o600)
     _allocate(new, spare() // MIB * MIB)
-    # A second copy of the metadata would lie on the same disk, and double their cost in versions and in the replica.
-    run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", "--label", "folders", new)
+    # With a single copy of the metadata, one bad sector can make whole folders and all of their versions unreadable.
+    run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "dup", "--label", "folders", new)
     sync(new)
     new.rename(IMAGE)
     common.sync_directory(IMAGE.parent)
@@ -123,10 +124,7 @@ def prepare() -> None:
         if entry not in lines:
             common.write_file(FSTAB, "\n".join([*others, entry, ""]), 0o644)
         mount()
-        if not VERSIONS.exists():
-            # mkfs gives metadata 8 MiB, too few for a snapshot once data has the rest. This makes a whole block group.
-            run("btrfs", "balance", "start", "-m", VOLUME, check=False)
-            VERSIONS.mkdir()
+        VERSIONS.mkdir(exist_ok=True)
         VERSIONS.chmod(0o755)
     grow()
 
@@ -157,18 +155,59 @@ def grow() -> None:
             run("btrfs", "filesystem", "resize", "--enqueue", "max", VOLUME)  # waits for a balance
 
 
+def _block_groups() -> list[tuple[str, int, int, int]]:
+    """Return the kind, the number of copies, and the total and used bytes of one copy, for each type of block group."""
+    rows = re.findall(r"(\w+), (\w+): total=(\d+), used=(\d+)", run("btrfs", "filesystem", "df", "--raw", VOLUME))
+    return [(kind, 2 if profile == "DUP" else 1, int(total), int(used))
+            for kind, profile, total, used in rows if kind != "GlobalReserve"]
+
+
 def allocation() -> tuple[int, int, int]:
     """Return the bytes in no block group, and the used and the free bytes of the block groups for data."""
-    rows = re.findall(r"(\w+), \w+: total=(\d+), used=(\d+)", run("btrfs", "filesystem", "df", "--raw", VOLUME))
-    unallocated = space(VOLUME)[1] - sum(int(total) for kind, total, _ in rows if kind != "GlobalReserve")
-    return next((unallocated, int(used), int(total) - int(used)) for kind, total, used in rows if kind == "Data")
+    groups = _block_groups()
+    unallocated = space(VOLUME)[1] - sum(copies * total for _, copies, total, _ in groups)
+    return next((unallocated, used, total - used) for kind, _, total, used in groups if kind == "Data")
+
+
+def _compact(needed: int) -> bool:
+    """Pack the data until so many bytes are in no block group. A volume that was once full has none at first."""
+    unallocated, _, free = allocation()
+    if unallocated + free < needed:
+        return False
+
+    # The emptiest block groups are the cheapest to move. Of fuller ones, more must move before one is freed.
+    for percent, groups in (25, 2), (50, 3), (75, 5), (90, 12):
+        before = -1
+        while before < unallocated < needed:
+            run("btrfs", "balance", "start", "--enqueue", f"-dusage={percent},limit={groups}", VOLUME, check=False)
+            before, unallocated = unallocated, allocation()[0]
+    return unallocated >= needed
+
+
+def duplicate_metadata() -> bool:
+    """Give the metadata of a volume from 0.4.0 a second copy, while it is in use. Return whether all of it has one.
+
+    Each step converts one block group, so it never delays a freeze for long. btrfs completes an interrupted step.
+    A balance that runs out of space can make the volume read-only, so none starts without space for the whole result.
+    """
+    size = space(VOLUME)[1]
+    group = min(GIB if size > 50 * GIB else 256 * MIB, size // 10)  # as the kernel chooses it
+    left = None
+    while single := [(total, used) for kind, copies, total, used in _block_groups() if kind != "Data" and copies == 1]:
+        before, left = left, sum(total for total, _ in single)
+        prepared = sum(total - used for _, copies, total, used in _block_groups() if copies == 2)
+        needed = sum(used for _, used in single) + group + SYSTEM_GROUP - prepared
+        if left == before or not _compact(2 * needed):
+            return False
+        run("btrfs", "balance", "start", "--enqueue", "-mconvert=dup,soft,limit=1", VOLUME, check=False)
+    return True
 
 
 def _balance() -> None:
     # Once half empty block groups for data cover the volume, metadata cannot grow, and writes fail despite free room.
     group = min(GIB, space(VOLUME)[1] // 10)
     unallocated, _, free = allocation()
-    if unallocated < group // 2 and free > 3 * group:
+    if unallocated < group and free > 3 * group:
         run("btrfs", "balance", "start", "-dusage=80,limit=2", VOLUME, check=False)
 
 

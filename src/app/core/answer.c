@@ -28,7 +28,8 @@ static const struct key
     fact_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("value", SCALAR), {0}},
     rights_keys[] = {MAY("*", WORD), {0}},
     entry_keys[] = {MUST("kind", WORD), MUST("name", TEXT), MAY("everyone", WORD), MAY("person", TEXT),
-                    ONE("rights", rights_keys), LIST("facts", fact_keys), WORDS("actions"), {0}},
+                    ONE("rights", rights_keys), ONE("overrides", rights_keys),
+                    LIST("facts", fact_keys), WORDS("actions"), {0}},
     choice_keys[] = {MUST("value", TEXT), MAY("label", TEXT), {0}},
     field_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("required", FLAG),
                     MAY("help", TEXT), MAY("default", SCALAR), LIST("choices", choice_keys),
@@ -205,6 +206,12 @@ static bool filter_entry(json_t *entry, const char *person, const json_t *allowe
         if (json_object_get(allowed, json_string_value(json_array_get(actions, i))) == NULL)
             (void)json_array_remove(actions, i);
     }
+
+    const json_t *overrides = json_object_get(entry, "overrides");
+    if (overrides != NULL &&
+        !ppn_json_put(entry, "overrides",
+                      json_pack("{sO*}", person, json_object_get(overrides, person))))
+        return false;
     return ppn_json_put(entry, "rights",
                         json_pack("{sO*}", person, json_object_get(rights, person)));
 }

@@ -61,18 +61,34 @@ static void append(char cell[static CLI_CELL_MAX], const char *separator, const 
         memcpy(cell + CLI_CELL_MAX - sizeof("..."), "...", sizeof("..."));
 }
 
+/* The permission that applies: the app's override, or else the higher of the person's and everyone's. */
+static const char *access_of(const json_t *entry, const char *person)
+{
+    const char *override = cli_text(json_object_get(entry, "overrides"), person);
+    const char *own = cli_text(json_object_get(entry, "rights"), person);
+    const char *everyone = cli_text(entry, "everyone");
+
+    if (override[0] != '\0')
+        return override;
+    return own[0] == '\0' || strcmp(everyone, "write") == 0 ? everyone : own;
+}
+
 static void add_people(struct cli_table *table, const json_t *status, const json_t *entry,
                        const char *right)
 {
-    char cell[CLI_CELL_MAX] = "";
+    char names[CLI_CELL_MAX] = "";
     const json_t *person;
-    if (strcmp(cli_text(entry, "everyone"), right) == 0)
-        append(cell, "", "everyone");
+    bool everyone = strcmp(cli_text(entry, "everyone"), right) == 0;
+
     for (size_t i = 0; (person = item(status, "people", i)) != NULL; i++) {
-        if (strcmp(cli_text(json_object_get(entry, "rights"), cli_text(person, "id")), right) == 0)
-            append(cell, ",", cli_text(person, "name"));
+        if (strcmp(access_of(entry, cli_text(person, "id")), everyone ? "none" : right) == 0)
+            append(names, ",", cli_text(person, "name"));
     }
-    cli_cell(table, CLI_PLAIN, "%s", cell);
+
+    if (everyone)
+        cli_cell(table, CLI_PLAIN, "everyone%s%s", names[0] != '\0' ? " except " : "", names);
+    else
+        cli_cell(table, CLI_PLAIN, "%s", names);
 }
 
 void app_print_entries(const struct cli *cli, const json_t *status, const char *except)

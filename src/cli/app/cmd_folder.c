@@ -147,6 +147,20 @@ static int give_app(struct cli *cli, const json_t *person)
     return code;
 }
 
+/* A recipe ignores fields that it does not know, so an older one would confirm a quota and set none. */
+static int check_quota(struct cli *cli, const json_t *status, const char *action)
+{
+    const json_t *offer = ppn_json_item(json_object_get(status, "actions"), "name", action);
+    if (json_object_get(cli->body, "quota") == NULL ||
+        ppn_json_item(json_object_get(offer, "fields"), "name", "quota") != NULL)
+        return CLI_OK;
+
+    int code = cli_fail(cli, PPN_ERROR_UNSUPPORTED, CLI_NO_ADVICE,
+                        "the app %s does not support quotas yet, so nothing was changed", vm);
+    (void)fprintf(stderr, "To upgrade it and keep its data: ppn up files --name %s\n", vm);
+    return code;
+}
+
 /* Whoever got the app only for this folder loses it again if the action fails. */
 static int change(struct cli *cli, const char *action)
 {
@@ -154,6 +168,8 @@ static int change(struct cli *cli, const char *action)
     size_t given = 0;
     json_auto_t *status = get_status(cli, &code);
     json_auto_t *lacking = json_array();
+    if (code == CLI_OK)
+        code = check_quota(cli, status, action);
     if (code == CLI_OK)
         code = find_people(cli, status, lacking);
     while (code == CLI_OK && given < json_array_size(lacking))
@@ -188,6 +204,9 @@ static int run_folder(struct cli *cli)
     json_auto_t *rights = typed_rights;
     bool grants = json_object_size(rights) > 0 || json_object_get(cli->body, "everyone") != NULL;
     bool renames = json_object_get(cli->body, "new_name") != NULL;
+    bool limits = json_object_get(cli->body, "quota") != NULL;
+    if (limits && !app_is_among(verb, "add change"))
+        return cli_usage(cli, "--quota belongs to add and change");
     if (folder_versions_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (app_is_among(verb, FOLDER_VERSION_VERBS))
@@ -198,8 +217,9 @@ static int run_folder(struct cli *cli)
         return cli_usage(cli, "rights belong to add and change");
     if (renames && !app_is_among(verb, "change restore"))
         return cli_usage(cli, "--name belongs to change and restore");
-    if (!grants && !renames && strcmp(verb, "change") == 0)
-        return cli_usage(cli, "change needs --write, --read, --none, --everyone or --name");
+    if (!grants && !renames && !limits && strcmp(verb, "change") == 0)
+        return cli_usage(cli,
+                         "change needs --write, --read, --none, --everyone, --quota or --name");
     if (!ppn_json_put(cli->body, "name", json_string(cli->args[1])))
         return cli_usage(cli, "a name must be UTF-8");
     (void)snprintf(action, sizeof(action), "folder-%s", strcmp(verb, "rm") == 0 ? "remove" : verb);
@@ -219,6 +239,8 @@ static const struct cli_option options[] = {
     {"--none PERSON,...", "remove these people's individual permissions", PEOPLE},
     {"--everyone RIGHT", "access for everyone who uses the app: none, read or write",
      .key = "everyone", .error = "write none, read or write", .complete = "none read write"},
+    {"--quota SIZE", "limit the folder's size, for example to 20G; none removes the limit",
+     .key = "quota", .error = "write a size such as 20G, or none"},
     {"--name NAME", "with change or restore: rename the folder", .key = "new_name",
      .error = "a name must be UTF-8"},
     {.include = folder_version_options},

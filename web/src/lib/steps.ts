@@ -2,6 +2,7 @@
 import type { Problem, Step } from "../api/types";
 import { findVm, type Pool } from "../store/pool";
 import type { May } from "../store/session";
+import { displayName } from "./names";
 import { href } from "./route";
 
 export type DialogName =
@@ -282,8 +283,9 @@ export function wayOf(step: Step, { pool, may }: Reader, problem?: Problem): Way
   // The button for a member of an older version would add a new machine.
   if (problem?.code === "version-skew" && step.action === "enroll") return inWords(step, pool);
   if ("route" in row) {
-    const tab = row.appTab && findVm(pool, step.arguments.vm ?? "")?.app ? [row.appTab] : [];
-    return linkWay(row.button, [...row.route, ...tab], step.arguments);
+    const vm = findVm(pool, step.arguments.vm ?? "");
+    const tab = row.appTab && vm?.app ? [row.appTab] : [];
+    return linkWay(vm?.app ? row.button.replace("{vm}", displayName(vm)) : row.button, [...row.route, ...tab], step.arguments);
   }
   const { button, dialog, right, of } = row;
   const subject = of === undefined ? "" : step.arguments[of];

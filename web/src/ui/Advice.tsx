@@ -1,4 +1,5 @@
 // Sentences of the daemon, with the steps that it advises.
+import { useState } from "preact/hooks";
 import type { Advice, Problem, Step } from "../api/types";
 import { Cell } from "../lib/cell";
 import { sentenceStart } from "../lib/format";
@@ -37,6 +38,24 @@ export function WayButton({ way, look }: { way: Way; look: string }) {
   return way.kind === "command" ? <code>{way.text}</code> : <>{way.text}</>;
 }
 
+/** Most owners never open a terminal, so a list of problems shows an administrator’s command only on request. */
+function FoldedCommand({ command }: { command: string }) {
+  const [shown, setShown] = useState(false);
+  return (
+    <>
+      <button type="button" class="button plain small" aria-expanded={shown} onClick={() => setShown(!shown)}>
+        Terminal command
+      </button>
+      {shown && (
+        <>
+          {" "}
+          <code>{command}</code>
+        </>
+      )}
+    </>
+  );
+}
+
 function useSteps(advice: Advice | undefined, text: string): [Step[], Reader] {
   const reader = useReader();
   const [screen, name] = parseRoute(location.hash);
@@ -69,6 +88,7 @@ export function useFix(fix: string, advice: Advice, details = "", problem?: Prob
   }
   const named = (piece: string | Step) => {
     if (typeof piece === "string") return withCode(piece);
+    if (problem && way(piece).kind === "command" && piece.command.startsWith("sudo ")) return <FoldedCommand command={piece.command} />;
     return isButton(way(piece)) ? `“${way(piece).text}”` : <WayButton way={way(piece)} look="" />;
   };
   const words = pieces.map((piece, at) => named(at === 0 && typeof piece === "string" ? sentenceStart(piece) : piece));

@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: ISC
-"""Puts files of a backup back, from a tar that is not trusted. It overwrites nothing, and makes no link."""
+"""Puts files of a backup back, from a tar that is not trusted. It replaces only damaged files, and makes no link."""
 
 import contextlib
 import errno
 import json
 import os
 import shutil
+import stat
 import sys
 import tarfile
 from collections.abc import Iterator
 from typing import IO, Any, Self, cast
 
-from .. import common, folders
+from .. import common, folders, scrub
 from ..common import Command, Refused
 from ..model import HOMES
 from . import names, writer
@@ -81,6 +82,8 @@ class Restore:
         self.counts = {"restored": 0, "unchanged": 0, "renamed": 0, "failed": 0}
         self.shared = set(folders.directories().values())
         self.has_removed_folder = False
+        self.damaged = set(scrub.damaged())
+        self.has_replaced = False
 
     def take(self, member: tarfile.TarInfo, content: IO[bytes] | None) -> None:
         """Make a directory, or stage a file."""
@@ -102,6 +105,22 @@ class Restore:
             writer.finish(file, int(member.mtime) * 10**9 if abs(member.mtime) < MTIME_MAX else 0)
         self.staged.append(place)
 
+    def replace_damaged(self, number: int, folder: list[str], path: list[str], directory: int) -> str | None:
+        """Replace a file that has a bad block. It may be newer than the backup, so the recycle bin keeps it."""
+        name, there = writer.find(directory, path[-1])
+        if there is None or not stat.S_ISREG(there.st_mode):
+            return None
+        flags = os.O_DIRECT if "/".join([*folder, *path[:-1], name]) in self.damaged else 0
+        if not scrub.is_unreadable(name, flags, directory):
+            return None
+
+        with writer.open_directory(folder, [common.RECYCLE_BIN, *path[:-1]]) as recycled:
+            kept = next(each for each in names.numbered(name, " (damaged)") if not writer.find(recycled, each)[1])
+            os.link(name, kept, src_dir_fd=directory, dst_dir_fd=recycled, follow_symlinks=False)
+        os.rename(self.staging.path(number), name, dst_dir_fd=directory)
+        self.has_replaced = True
+        return "restored"
+
     def publish(self) -> None:
         """Move the staged files into their folders."""
         staged, self.staged = self.staged, []
@@ -109,7 +128,8 @@ class Restore:
         for number, (folder, (*path, name)) in enumerate(staged):
             try:
                 with writer.open_directory(folder, path) as directory:
-                    self.counts[self.staging.add_as(number, directory, name)
+                    self.counts[self.replace_damaged(number, folder, [*path, name], directory)
+                                or self.staging.add_as(number, directory, name)
                                 or self.staging.add_beside(number, directory, name, "backup")] += 1
                 self.has_removed_folder |= common.DATA.joinpath(*folder) not in self.shared
             except NotADirectoryError:
@@ -134,6 +154,8 @@ class Restore:
         if self.counts["renamed"]:
             notes.append('Changed files were kept. The restored versions are next to them, '
                          'with "from backup" in the name.')
+        if self.has_replaced:
+            notes.append("Damaged files were replaced, and are now in the recycle bin.")
         if self.has_removed_folder:
             notes.append("Some files were restored to a removed folder. Restore that folder to open them.")
         return " ".join(notes) or "The files are in their folders."

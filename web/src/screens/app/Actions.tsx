@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui";
 import { Opens } from "../shared/Opens";
 import {
-  ACCESS_OPTIONS,
+  accessOptions,
   type ActionField,
   actionsOf,
   type AppAction,
@@ -17,6 +17,7 @@ import {
   type Named,
   presentValue,
   type Rights,
+  SUSPENDED_HINT,
 } from "./status";
 import type { App } from "./useApp";
 
@@ -25,25 +26,34 @@ interface InputProps {
   initial: FieldValue;
   edit: FieldValue | undefined;
   people: Named[];
+  /** The permission for everyone, as the form has it now. */
+  everyone: FieldValue | undefined;
+  overrides: Rights | undefined;
   onEdit: (value: FieldValue) => void;
 }
 
 const asRights = (value: FieldValue | undefined): Rights => (typeof value === "object" ? value : {});
 
 /** The edit has only the people whose right was changed, because the app merges them. */
-function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
+function RightsInput({ field, initial, edit, people, everyone, overrides, onEdit }: InputProps) {
   const rights = { ...asRights(initial), ...asRights(edit) };
+  const options = accessOptions(everyone);
+  const applying = (id: string) => (options.find(([access]) => access === rights[id]) ?? options[0])?.[0] ?? "none";
   return (
     <fieldset class="rights">
       <legend>{field.label}</legend>
+      {people.length > 0 && options[0]?.[0] !== "none" && (
+        <p class="hint">To give someone less access, first lower the permission for everyone.</p>
+      )}
       {[...people]
         .sort((a, b) => a.name.localeCompare(b.name))
         .map(({ id, name }) => (
           <Select
             key={id}
             label={name}
-            value={rights[id] ?? "none"}
-            options={ACCESS_OPTIONS}
+            hint={overrides?.[id] === "none" && SUSPENDED_HINT}
+            value={applying(id)}
+            options={options}
             onChange={(access) => onEdit({ ...asRights(edit), [id]: access })}
           />
         ))}
@@ -87,6 +97,7 @@ const titleOf = ({ action, subject }: ActionProps) =>
 export function ActionDialog(props: ActionProps & { onClose: () => void }) {
   const { app, action, subject, onDone, onClose } = props;
   const [edits, setEdits] = useState<FieldValues>({});
+  const entry = subject && "kind" in subject ? subject : undefined;
   const submit = async () => {
     // An action whose answer was lost may have worked.
     const { message } = await app.act(action.name, fieldsToSend(action, edits, subject)).finally(app.reload);
@@ -103,6 +114,8 @@ export function ActionDialog(props: ActionProps & { onClose: () => void }) {
           initial={presentValue(field, subject) ?? defaultValue(field)}
           edit={edits[field.name]}
           people={app.status?.people ?? []}
+          everyone={edits.everyone ?? entry?.everyone}
+          overrides={entry?.overrides}
           onEdit={(value) => setEdits((old) => ({ ...old, [field.name]: value }))}
         />
       ))}

@@ -4,6 +4,7 @@ import { useSession } from "../../store/session";
 import { Copy, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
 import { isShare } from "../shared/apps";
 import { ActionsOf } from "./Actions";
+import { scanFolder } from "./status";
 import { type App, forPerson } from "./useApp";
 
 const NEW_LOGIN_TRIES = 15;
@@ -22,6 +23,8 @@ interface Props {
   app: App;
   /** The id of the one whose logins are shown. Without it, all are. */
   person?: string;
+  /** Shows only the login with this username. */
+  user?: string;
 }
 
 /** Shared folders give each person a login, but news of her may need a moment to reach their machine. */
@@ -58,10 +61,11 @@ function OneLogin({ app, login, onChange }: { app: App; login: Login; onChange: 
   );
 }
 
-export function Logins({ app, person }: Props) {
+export function Logins({ app, person, user }: Props) {
   const { data, error, reload } = useLoad(`${app.vm.id} ${person ?? ""}`, (signal) => loadLogins({ app, person }, signal));
   // The cause and its remedy are the owner's business.
   const asPerson = useSession().right === "person";
+  const isScanner = (login: Login) => app.status?.entries.some((entry) => entry.name === login.user && scanFolder(entry));
   return (
     <>
       {error && asPerson ? (
@@ -75,12 +79,14 @@ export function Logins({ app, person }: Props) {
           {app.vm.name} has no {person && "personal "}logins. New logins can take a minute to appear.
         </p>
       )}
-      {data?.map((login) => (
-        <section key={`${login.person} ${login.user}`}>
-          {person === undefined && <h3>{login.name || "The owner"}</h3>}
-          <OneLogin app={app} login={login} onChange={reload} />
-        </section>
-      ))}
+      {data
+        ?.filter((login) => user === undefined || login.user === user)
+        .map((login) => (
+          <section key={`${login.person} ${login.user}`}>
+            {(person ?? user) === undefined && <h3>{login.name || (isScanner(login) ? "Scanner" : "The owner")}</h3>}
+            <OneLogin app={app} login={login} onChange={reload} />
+          </section>
+        ))}
     </>
   );
 }

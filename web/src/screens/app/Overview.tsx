@@ -1,6 +1,7 @@
 // The first tab of an app: what its owner needs each day.
 import type { Vm } from "../../api/types";
 import { ago } from "../../lib/format";
+import { displayName } from "../../lib/names";
 import { href } from "../../lib/route";
 import { useGet, useNow } from "../../store/hooks";
 import { useMay } from "../../store/session";
@@ -9,7 +10,7 @@ import { BackupFiles } from "../backups/BackupFiles";
 import type { Place, Schedule } from "../backups/plan";
 import { AddPerson } from "../people/PersonForm";
 import { usePeople } from "../people/usePeople";
-import { isShare } from "../shared/apps";
+import { FOLDERS_RECIPE, isShare } from "../shared/apps";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import { usePorts } from "../vm/Address";
@@ -18,11 +19,14 @@ import { SyncCard } from "../vm/Sync";
 import { portPlaces } from "../vm/words";
 import { Alarms } from "./Alarms";
 import { AppAddress } from "./AppAddress";
+import { FileCheck } from "./FileCheck";
 import { LoginsDialog } from "./Logins";
 import { MovingIn } from "./MovingIn";
 import { publishedShare } from "./office";
 import { AppProblems, Asking, Buttons, Contents, Entries } from "./Parts";
+import { Scanners } from "./Scanners";
 import { type AppStatus, type CardName, flushing, isEmpty, type Part, partOf } from "./status";
+import { Upgrade } from "./Upgrade";
 import { type App, useApp } from "./useApp";
 import { VersionButtons } from "./VersionFiles";
 
@@ -66,7 +70,7 @@ function AddressCard({ vm, app }: Props) {
 function Folders({ app, part }: { app: App; part: Part }) {
   const ofKind = (wanted: string) => part.entries.filter(({ kind }) => kind === wanted);
   return (
-    <Card title="Folders" actions={<Buttons app={app} actions={part.actions} />}>
+    <Card title="Folders" actions={<Buttons app={app} actions={part.actions.filter(({ kind }) => kind !== "home")} />}>
       <Contents app={app} part={{ ...part, entries: ofKind("folder") }} />
       {FOLDED_KINDS.map(
         ([kind, title]) =>
@@ -76,6 +80,7 @@ function Folders({ app, part }: { app: App; part: Part }) {
                 {title} ({ofKind(kind).length})
               </summary>
               <Entries app={app} entries={ofKind(kind)} />
+              {kind === "home" && <Buttons app={app} actions={part.actions.filter((action) => action.kind === kind)} />}
             </details>
           ),
       )}
@@ -115,7 +120,7 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
       {part && <Contents app={app} part={{ ...part, entries: [] }} />}
       <div class="row">
         {open && (
-          <Opens small icon="lock" dialog={logins(`Logins for ${vm.name}`)}>
+          <Opens small icon="lock" dialog={logins(`Logins for ${displayName(vm)}`)}>
             Show logins
           </Opens>
         )}
@@ -218,11 +223,13 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
     return part && !isEmpty(part) ? part : undefined;
   };
   const [folders, versions, imports, other] = (["folder", "version", "import", "other"] as const).map(filled);
+  const [scanners, scrub] = [filled("scanner"), filled("scrub")];
   return (
     <>
       <AppProblems app={app} />
       <Alarms app={app} />
       {app.status?.outdated && isShare(vm) && <Outdated vm={vm} />}
+      {vm.app === FOLDERS_RECIPE && <Upgrade app={app} />}
       <div class="columns">
         <AddressCard vm={vm} app={app} />
         <Room vm={vm} />
@@ -238,6 +245,8 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
         <PeopleCard vm={vm} app={app} part={filled("login")} open={open} />
         {versions && <Versions vm={vm} app={app} part={versions} />}
         {imports && <MovingIn vm={vm} app={app} part={imports} />}
+        {scanners && <Scanners vm={vm} app={app} part={scanners} />}
+        {scrub && <FileCheck app={app} part={scrub} />}
         <SyncCard vm={vm}>{isShare(vm) && app.status && <Unflushed vm={vm} status={app.status} />}</SyncCard>
       </div>
       {other && (

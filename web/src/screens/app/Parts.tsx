@@ -1,17 +1,18 @@
 // The facts, entries, jobs and problems of any app.
 import type { ComponentChildren } from "preact";
 import { capital } from "../../lib/format";
-import { Button, ErrorNote, Facts, Icon, Loading, Note } from "../../ui";
+import { displayName } from "../../lib/names";
+import { Button, ErrorNote, Facts, Icon, Loading, Meter, Note } from "../../ui";
 import { ActionButton, ActionsOf } from "./Actions";
 import "./app.css";
 import { JobRow } from "./Jobs";
-import { type AppAction, type Entry, factRows, factsLine, type Part, rightsLine } from "./status";
+import { type AppAction, type Entry, factOf, factRows, factsLine, factText, type Part, rightsLine } from "./status";
 import type { App } from "./useApp";
 
 /** Says why the status is not there, or is no longer fresh. */
 export function Asking({ app: { vm, status, error, reload, unlock } }: { app: App }) {
   if (vm.state !== "running") return null;
-  if (error === undefined) return status ? null : <Loading text={`Contacting ${vm.name}`} />;
+  if (error === undefined) return status ? null : <Loading text={`Contacting ${displayName(vm)}`} />;
   if (error.code === "signature") {
     const button = (
       <Button small icon="lock" onClick={unlock}>
@@ -71,6 +72,22 @@ export function EntryName({ entry, children }: { entry: Entry; children?: Compon
   );
 }
 
+/** An entry’s facts. A size and a quota are shown together, as a meter. */
+export function EntryFacts({ entry }: { entry: Entry }) {
+  const [size, quota] = [factOf(entry, "size"), factOf(entry, "quota")];
+  if (!size || !quota) return <span class="hint">{factsLine(entry.facts)}</span>;
+
+  const state = factOf(entry, "quota-full") ?? factOf(entry, "quota-locked");
+  const text = `${factText(size)} of ${factText(quota)}`;
+  return (
+    <>
+      <span class="hint">{factsLine(entry.facts?.filter((fact) => ![size, quota, state].includes(fact)))}</span>
+      <Meter label={size.label} value={Number(size.value)} max={Number(quota.value)} text={text} tone={state && "bad"} />
+      {state && <span class="hint toned bad">{state.value}.</span>}
+    </>
+  );
+}
+
 export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
   const people = app.status?.people ?? [];
   const who = (entry: Entry) => {
@@ -84,7 +101,7 @@ export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
         <li key={`${entry.kind} ${entry.name}`}>
           <EntryName entry={entry}>
             <span class="hint">{who(entry)}</span>
-            <span class="hint">{factsLine(entry.facts)}</span>
+            <EntryFacts entry={entry} />
           </EntryName>
           <div class="row">
             <ActionsOf app={app} subject={entry} />

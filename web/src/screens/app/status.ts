@@ -23,6 +23,8 @@ export interface Entry {
   name: string;
   everyone?: Access;
   rights?: Rights;
+  /** The permissions that apply instead of the granted ones, as for a suspended login. */
+  overrides?: Rights;
   /** The id of the person whose home folder or login it is. */
   person?: string;
   facts?: Fact[];
@@ -81,11 +83,14 @@ export interface AppStatus {
   jobs: Job[];
   problems: { code: string; severity: string; message: string; action?: string }[];
   people: Named[];
+  /** The folder in the guest that holds the app’s data. */
+  data?: string;
   outdated?: boolean;
 }
 
 export const ACCESS_WORDS: Record<Access, string> = { none: "No access", read: "Read only", write: "Read and write" };
 export const ACCESS_OPTIONS = Object.entries(ACCESS_WORDS) as [Access, string][];
+export const SUSPENDED_HINT = "No access while this login is suspended.";
 /** These actions give the pages of a job's lists, so they have no buttons. */
 export const LIST_ACTIONS = { failures: "import-failures", notes: "import-notes" };
 
@@ -110,15 +115,37 @@ export function progressText({ done = 0, total = 0, unit = "" }: Job): string {
 
 /** A person has the higher one of her own right and that of everyone. */
 export function accessOf(entry: Entry, person: string): Access {
+  const override = entry.overrides?.[person];
+  if (override) return override;
+
   const given = [entry.everyone, entry.rights?.[person]];
   if (entry.person === person || given.includes("write")) return "write";
   return given.includes("read") ? "read" : "none";
 }
 
+/** The permissions that a person can have, which are never lower than everyone’s. */
+export const accessOptions = (everyone: FieldValue | undefined): [Access, string][] =>
+  ACCESS_OPTIONS.slice(
+    Math.max(
+      0,
+      ACCESS_OPTIONS.findIndex(([access]) => access === everyone),
+    ),
+  );
+
+export const factOf = ({ facts }: Pick<Entry, "facts">, wanted: string): Fact | undefined => facts?.find(({ name }) => name === wanted);
+export const scanFolder = (entry: Entry): string | undefined => factOf(entry, "scans-to")?.value.toString();
+
+/** Shared folders from 0.4.0 have folders, but no quotas. */
+export function isFromEarlierRelease({ actions }: AppStatus): boolean {
+  const offers = (wanted: string) => actions.some(({ name }) => name === wanted);
+  return offers("folder-add") && !offers("folder-quota");
+}
+
 /** "Read and write: Anna · Read only: everyone" */
 export function rightsLine(entry: Entry, people: readonly Named[]): string {
-  const having = (access: Access) =>
-    entry.everyone === access ? ["everyone"] : people.filter(({ id }) => accessOf(entry, id) === access).map(({ name }) => name);
+  const names = (access: Access) => people.filter(({ id }) => accessOf(entry, id) === access).map(({ name }) => name);
+  const everyone = names("none").length > 0 ? `everyone except ${names("none").join(", ")}` : "everyone";
+  const having = (access: Access) => (entry.everyone === access ? [everyone] : names(access));
   const given = (["write", "read"] as const).filter((access) => having(access).length > 0);
   return given.map((access) => `${ACCESS_WORDS[access]}: ${having(access).join(", ")}`).join(" · ") || "Nobody has been given access";
 }
@@ -129,17 +156,20 @@ export function actionsOf(status: AppStatus, { actions = [] }: Entry | Job): App
 
 /** The share of a status that one card shows. Its actions are those that need no entry and no job. */
 export type Part = Pick<AppStatus, "facts" | "entries" | "actions" | "jobs">;
-export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "other";
+export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "scanner" | "scrub" | "other";
 
 function cardOfKind(kind = ""): CardName {
   if (kind === "alarm") return "login"; // That card lists no entries, and each alarm has a card of its own.
   if (kind === "home" || kind === "removed") return "folder";
+  if (kind === "scrub" || kind === "damaged") return "scrub";
+  if (kind === "scanner" || kind === "address") return kind;
   return kind === "folder" || kind === "login" || kind === "version" || kind === "import" ? kind : "other";
 }
 
 function cardOfFact({ name }: Fact): CardName {
   if (name === "windows-name" || name === "mdns-name") return "address";
   if (name === "flushes-writes") return "sync";
+  if (name.startsWith("scrub-")) return "scrub";
   return /version|recycle/.test(name) ? "version" : "other";
 }
 
@@ -148,7 +178,7 @@ export function partOf(status: AppStatus, card: CardName): Part {
   const bound = [...Object.values(LIST_ACTIONS), ...status.jobs.flatMap(({ actions = [] }) => actions)];
   return {
     facts: status.facts.filter((fact) => cardOfFact(fact) === card),
-    entries: status.entries.filter(({ kind }) => cardOfKind(kind) === card),
+    entries: status.entries.filter((entry) => cardOfKind(scanFolder(entry) ? "scanner" : entry.kind) === card),
     actions: status.actions.filter(({ name, kind, entry }) => !entry && !bound.includes(name) && cardOfKind(kind) === card),
     jobs: status.jobs.filter((job) => cardOfKind(job.kind ?? actionsOf(status, job)[0]?.kind) === card),
   };
@@ -173,6 +203,9 @@ export function presentValue({ name, type }: ActionField, subject?: Entry | Job)
   if (subject === undefined || !("kind" in subject)) return undefined;
   if (type === "rights") return subject.rights;
   if (name === "everyone") return subject.everyone;
+
+  const quota = name === "quota" && factOf(subject, name);
+  if (quota) return factText(quota);
   return name === "new_name" ? subject.name : undefined;
 }
 
@@ -188,7 +221,7 @@ export function fieldsToSend(action: AppAction, edits: FieldValues, subject?: En
   for (const field of askedFields(action, subject)) {
     const present = presentValue(field, subject);
     const value = edits[field.name] ?? present ?? defaultValue(field);
-    if (field.required || (value !== present && value !== "")) sent[field.name] = value;
+    if (field.required || (value !== present && (value !== "" || present !== undefined))) sent[field.name] = value;
   }
   return sent;
 }

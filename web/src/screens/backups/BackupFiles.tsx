@@ -1,5 +1,6 @@
 import { path } from "../../api/client";
 import { dateTime } from "../../lib/format";
+import { displayName } from "../../lib/names";
 import { useGet } from "../../store/hooks";
 import { Dialog, ErrorNote, Loading, Note, Select } from "../../ui";
 import { Files } from "../shared/Files";
@@ -10,17 +11,19 @@ interface Props {
   places: Place[];
   /** The location to begin with. */
   first: string | undefined;
-  vm: { id: string; name: string };
+  vm: { id: string; name: string; app_url?: string };
+  /** The path of a file to show first. */
+  start?: string;
   onClose: () => void;
 }
 
-export function BackupFiles({ places, first, vm, onClose }: Props) {
+export function BackupFiles({ places, first, vm, start, onClose }: Props) {
   const { form, set } = useForm({ key: (places.find(({ location }) => location === first) ?? places[0])?.key ?? "", backup: "" });
   const { data, error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>(path`/v1/backups?place=${form.key}`);
   const choices = (data?.backups ?? []).filter((backup) => backup.vm === vm.id).reverse();
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   return (
-    <Dialog title={`Files in ${vm.name}`} wide onClose={onClose}>
+    <Dialog title={`Files in ${displayName(vm)}`} wide onClose={onClose}>
       {places.length > 1 && (
         <Select label="Destination" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
       )}
@@ -35,7 +38,13 @@ export function BackupFiles({ places, first, vm, onClose }: Props) {
             options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])}
             onChange={set("backup")}
           />
-          <Files route={path`/v1/backups/${backup.id}`} place={form.key} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
+          <Files
+            route={path`/v1/backups/${backup.id}`}
+            place={form.key}
+            start={start}
+            top={vm.name}
+            back={{ vm: vm.id, backup: backup.id }}
+          />
         </>
       )}
     </Dialog>

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
 import type { Advice, Task } from "../../api/types";
 import { ago, bytes, capital, dateTime } from "../../lib/format";
+import { displayName } from "../../lib/names";
 import { href } from "../../lib/route";
 import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -99,7 +100,7 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
         <Opens
           small
           disabled={none}
-          label={`Files in ${vm.name}`}
+          label={`Files in ${displayName(vm)}`}
           dialog={(close) => (
             <BackupFiles
               places={setting.places}

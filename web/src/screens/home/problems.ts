@@ -1,6 +1,7 @@
 // How Home arranges what the daemon has judged. Pure.
 import type { Problem } from "../../api/types";
 import { capital, count } from "../../lib/format";
+import { displayName } from "../../lib/names";
 import { problemsOf } from "../../lib/older";
 import { href } from "../../lib/route";
 import type { Tone } from "../../lib/states";
@@ -27,7 +28,7 @@ export function firstRows(problems: readonly Problem[]): { problem: Problem; ali
 /** The screen of its machine or VM, for a problem whose steps have no button. */
 export function subjectWay({ subject: { type, id = "", name = "" } }: Problem, pool: Pool): Way | undefined {
   const vm = type === "vm" && findVm(pool, id || name);
-  if (vm) return { kind: "link", text: `Open ${vm.name}`, href: href("vms", vmKey(pool, vm)) };
+  if (vm) return { kind: "link", text: `Open ${displayName(vm)}`, href: href("vms", vmKey(pool, vm)) };
   const known = type === "node" && pool.machines.some((machine) => machine.name === name);
   return known ? { kind: "link", text: `See ${name}`, href: href("machines", name) } : undefined;
 }

@@ -3,16 +3,17 @@ import { useEffect, useState } from "preact/hooks";
 import { toError } from "../../api/client";
 import type { Vm } from "../../api/types";
 import { count } from "../../lib/format";
+import { displayName } from "../../lib/names";
 import { go, href } from "../../lib/route";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Card, Empty, ErrorNote, Loading, Note, Page, Select, toast } from "../../ui";
 import { LoginsDialog } from "../app/Logins";
 import { Asking } from "../app/Parts";
-import { type Access, ACCESS_OPTIONS, accessOf, actionsOf, type Entry } from "../app/status";
+import { type Access, accessOf, accessOptions, actionsOf, type Entry, SUSPENDED_HINT } from "../app/status";
 import { type App, useApp } from "../app/useApp";
 import { Devices } from "../settings/Devices";
-import { isShare } from "../shared/apps";
+import { FOLDERS_RECIPE, isShare } from "../shared/apps";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm";
@@ -26,7 +27,7 @@ function usesText({ vms }: Person): string {
 /** Her right to one entry, which the entry's action with a field of rights changes at once. */
 function Right({ app, entry, person }: { app: App; entry: Entry; person: Person }) {
   const [chosen, setChosen] = useState<Access>();
-  const present = accessOf(entry, person.id);
+  const present = accessOf({ ...entry, overrides: {} }, person.id);
   useEffect(() => setChosen(undefined), [present]);
   const action = app.status && actionsOf(app.status, entry).find(({ fields }) => fields?.some(({ type }) => type === "rights"));
   const field = action?.fields?.find(({ type }) => type === "rights");
@@ -44,10 +45,10 @@ function Right({ app, entry, person }: { app: App; entry: Entry; person: Person 
       )
       .finally(app.reload);
   };
-  // Nobody can have less than everyone has.
-  const least = ACCESS_OPTIONS.findIndex(([access]) => access === (entry.everyone ?? "none"));
-  const hint = least > 0 && `Everyone has ${entry.everyone ?? ""} access to this folder.`;
-  return <Select label={entry.name} hint={hint} value={chosen ?? present} options={ACCESS_OPTIONS.slice(least)} onChange={give} />;
+  const { everyone = "none" } = entry;
+  const hint =
+    entry.overrides?.[person.id] === "none" ? SUSPENDED_HINT : everyone !== "none" && `Everyone has ${everyone} access to this folder.`;
+  return <Select label={entry.name} hint={hint} value={chosen ?? present} options={accessOptions(everyone)} onChange={give} />;
 }
 
 function HerApp({ vm, person }: { vm: Vm; person: Person }) {
@@ -61,7 +62,10 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
     </Opens>
   );
   return (
-    <Card title={isShare(vm) ? `Folders in ${vm.name}` : vm.name} actions={vm.state === "running" && login}>
+    <Card
+      title={isShare(vm) && vm.name !== FOLDERS_RECIPE ? `Folders in ${vm.name}` : displayName(vm)}
+      actions={vm.state === "running" && login}
+    >
       {vm.state !== "running" && <p class="muted">{vm.name} is not running.</p>}
       <Asking app={app} />
       {entries.length > 0 && (

@@ -1,10 +1,11 @@
 // An app as a person sees it: its address, her login, and her folders.
+import { displayName } from "../../lib/names";
 import { Note } from "../../ui";
 import { ActionsOf } from "../app/Actions";
 import { AppAddress } from "../app/AppAddress";
 import { LoginsDialog } from "../app/Logins";
 import type { Reachable } from "../app/office";
-import { Buttons, EntryName } from "../app/Parts";
+import { Buttons, EntryFacts, EntryName } from "../app/Parts";
 import { ACCESS_WORDS, accessOf } from "../app/status";
 import { type AppVm, useApp } from "../app/useApp";
 import { isShare } from "../shared/apps";
@@ -13,7 +14,7 @@ import { Opens } from "../shared/Opens";
 export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_address?: string }; person: string }) {
   const app = useApp(vm, true, person);
   const entries = app.status?.entries.filter(({ kind }) => kind !== "login") ?? [];
-  const title = `Your login for ${vm.name}`;
+  const title = `Your login for ${displayName(vm)}`;
   const login = (close: () => void) => <LoginsDialog title={title} app={app} person={person} onClose={close} />;
   return (
     <>
@@ -23,6 +24,7 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
             <li key={`${entry.kind} ${entry.name}`}>
               <EntryName entry={entry} />
               <span class="hint">{entry.kind === "home" ? "Your personal folder" : ACCESS_WORDS[accessOf(entry, person)]}</span>
+              <EntryFacts entry={entry} />
               <ActionsOf app={app} subject={entry} />
             </li>
           ))}

@@ -36,6 +36,8 @@ interface Props {
   /** The route of a backup or a snapshot, without its last word, and the key of a backup's place. */
   route: string;
   place?: string;
+  /** The path of a file to show first. */
+  start?: string;
   /** The name of the disk's top folder. */
   top: string;
   /** The VM that takes files back, and what `route` stands for. */
@@ -288,8 +290,9 @@ function useFolder(
 /** Browses the files of a backup or a snapshot. It opens at an app's data. */
 export function Files(props: Props) {
   const { route, top, back } = props;
-  const [chosen, setChosen] = useState<string[]>();
-  const [{ wanted, deep }, setSearch] = useState({ wanted: "", deep: false });
+  const start = props.start === undefined ? undefined : split(props.start);
+  const [chosen, setChosen] = useState(start?.slice(0, -1));
+  const [{ wanted, deep }, setSearch] = useState({ wanted: start?.at(-1) ?? "", deep: false });
   const { list, waiting } = useList(props);
   const { lacking, outcome, task, download, putBack, forget } = useFetch(props, list);
   const { home, parts, data, error, searched, searching, shown } = useFolder(props, list, chosen, wanted, deep);

@@ -1,0 +1,69 @@
+// The result of the app's scrub, with a way to restore each damaged file from a backup.
+import { useState } from "preact/hooks";
+import { count } from "../../lib/format";
+import { useGet } from "../../store/hooks";
+import { Button, Card, Note } from "../../ui";
+import { BackupFiles } from "../backups/BackupFiles";
+import type { Place, Schedule } from "../backups/plan";
+import { Buttons, Contents, EntryName } from "./Parts";
+import type { Entry, Part } from "./status";
+import type { App } from "./useApp";
+
+const ROWS_AT_FIRST = 10;
+
+/** The dialog belongs to the list, because a file's row disappears as soon as the file is restored. */
+function Damaged({ app, entries }: { app: App; entries: Entry[] }) {
+  const places = useGet<{ places: Place[] }>("/v1/backup-places").data?.places;
+  const schedule = useGet<{ schedule: Schedule | null }>("/v1/backup-schedule").data?.schedule;
+  const [chosen, setChosen] = useState<string>();
+  const [limit, setLimit] = useState(ROWS_AT_FIRST);
+  const close = () => {
+    setChosen(undefined);
+    app.reload();
+  };
+
+  const row = (entry: Entry) => (
+    <li key={entry.name}>
+      <EntryName entry={entry} />
+      {Boolean(places?.length) && (
+        <Button small label={`Find in a backup: ${entry.name}`} onClick={() => setChosen(`${app.status?.data ?? ""}/${entry.name}`)}>
+          Find in a backup
+        </Button>
+      )}
+    </li>
+  );
+  return (
+    <>
+      {entries.length > 0 && (
+        <>
+          <Note tone="warn">
+            {places?.length === 0
+              ? "These files are damaged, and you have no backups. Try their previous versions, or look for copies elsewhere."
+              : "These files are damaged. If the newest backup has the same damage, choose an earlier one."}
+          </Note>
+          <ul class="rows">{entries.slice(0, limit).map(row)}</ul>
+        </>
+      )}
+      {entries.length > limit && (
+        <Button small kind="quiet" onClick={() => setLimit(Infinity)}>
+          Show {count(entries.length - limit, "more file")}
+        </Button>
+      )}
+      {places && chosen && (
+        <BackupFiles places={places} first={schedule?.present_place ?? schedule?.place} vm={app.vm} start={chosen} onClose={close} />
+      )}
+    </>
+  );
+}
+
+export function FileCheck({ app, part }: { app: App; part: Part }) {
+  return (
+    <Card title="File integrity">
+      <Contents app={app} part={{ ...part, entries: [] }} />
+      <Damaged app={app} entries={part.entries} />
+      <div class="row">
+        <Buttons app={app} actions={part.actions} />
+      </div>
+    </Card>
+  );
+}

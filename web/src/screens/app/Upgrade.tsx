@@ -1,0 +1,46 @@
+// Applies the current recipe to shared folders that an earlier release set up.
+import { useState } from "preact/hooks";
+import { commandWithNotes } from "../../api/client";
+import { useAction } from "../../store/hooks";
+import { Button, Card, ErrorNote, Progress, toast } from "../../ui";
+import { explain } from "../new/recipes";
+import { FOLDERS_RECIPE } from "../shared/apps";
+import { useLifetime } from "../shared/hooks";
+import { isFromEarlierRelease } from "./status";
+import type { App } from "./useApp";
+
+export function Upgrade({ app }: { app: App }) {
+  const [step, setStep] = useState("Contacting the pool");
+  const { busy, error, run } = useAction();
+  const signal = useLifetime();
+  const upgrade = () =>
+    run(async () => {
+      await commandWithNotes("up", { recipe: FOLDERS_RECIPE, name: app.vm.name }, setStep, signal).finally(app.reload);
+      toast("The shared folders were upgraded.");
+    });
+
+  // The app reports its new features before the setup ends, so the card stays for the progress and for any error.
+  if (!busy && !error && !(app.status && isFromEarlierRelease(app.status))) return null;
+  const failure = error && explain(error);
+  return (
+    <Card title="An upgrade is available">
+      <p>
+        It adds ransomware alerts, folder rollback, quotas, scanner logins and checks for damaged files. Your files, previous versions,
+        permissions and passwords are kept, and people can keep working.
+      </p>
+      <p class="hint">This needs internet access, and installs the recipe included with PPN in place of any customised copy.</p>
+      {busy && <Progress label={step} />}
+      <ErrorNote error={failure?.error} />
+      {failure?.guest && (
+        <pre class="guest-said" tabIndex={0}>
+          {failure.guest}
+        </pre>
+      )}
+      <div class="row">
+        <Button kind="primary" busy={busy} onClick={() => void upgrade()}>
+          Upgrade the shared folders
+        </Button>
+      </div>
+    </Card>
+  );
+}
