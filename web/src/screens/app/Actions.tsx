@@ -92,7 +92,7 @@ export interface ActionProps {
 }
 
 const titleOf = ({ action, subject }: ActionProps) =>
-  subject ? `${action.label}: ${"kind" in subject ? subject.name : subject.label}` : action.label;
+  subject ? `${action.label}: ${"state" in subject ? subject.label : subject.name}` : action.label;
 
 export function ActionDialog(props: ActionProps & { onClose: () => void }) {
   const { app, action, subject, onDone, onClose } = props;

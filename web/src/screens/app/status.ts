@@ -200,7 +200,7 @@ export function askedFields({ fields = [] }: AppAction, subject?: Entry | Job): 
 
 /** What the entry has now for this field of its form. */
 export function presentValue({ name, type }: ActionField, subject?: Entry | Job): FieldValue | undefined {
-  if (subject === undefined || !("kind" in subject)) return undefined;
+  if (subject === undefined || "state" in subject) return undefined;
   if (type === "rights") return subject.rights;
   if (name === "everyone") return subject.everyone;
 
