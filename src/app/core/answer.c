@@ -50,7 +50,7 @@ static const struct key
                    MAY("modified_unix_ms", COUNT), MAY("change", WORD), {0}},
     error_keys[] = {MAY("code", WORD), MUST("message", TEXT), MAY("field", TEXT), {0}},
     result_keys[] = {MAY("message", TEXT), ONE("error", error_keys), LIST("failures", failure_keys),
-                     LIST("notes", failure_keys), RARE("entries", entry_keys), RARE("files", file_keys),
+                     RARE("notes", failure_keys), RARE("entries", entry_keys), RARE("files", file_keys),
                      MAY("*", SCALAR), {0}};
 // clang-format on
 

@@ -53,6 +53,17 @@ Test(answer, a_guest_forges_no_field_of_the_api)
     cr_assert_eq(app_error_code(json_object_get(result, "error")), PPN_ERROR_CONFLICT);
 }
 
+Test(answer, files_in_a_result_are_checked)
+{
+    json_auto_t *result = app_result_read(
+        input_string("{\"files\":[{\"name\":\"a\\n\",\"type\":\"file\",\"target\":\"b\"}]}"), NULL);
+    json_auto_t *expected = json_pack("[{ss ss}]", "name", "a?", "type", "file");
+
+    cr_assert(json_equal(json_object_get(result, "files"), expected));
+    cr_assert_null(json_object_get(result, "entries"));
+    cr_assert_null(app_result_read(input_string("{\"files\":[{\"name\":\"a\"}]}"), NULL));
+}
+
 Test(answer, a_long_text_is_cut_and_a_long_list_is_refused)
 {
     json_auto_t *facts =

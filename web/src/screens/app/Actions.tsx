@@ -97,7 +97,7 @@ const titleOf = ({ action, subject }: ActionProps) =>
 export function ActionDialog(props: ActionProps & { onClose: () => void }) {
   const { app, action, subject, onDone, onClose } = props;
   const [edits, setEdits] = useState<FieldValues>({});
-  const entry = subject && "kind" in subject ? subject : undefined;
+  const entry = subject && !("state" in subject) ? subject : undefined;
   const submit = async () => {
     // An action whose answer was lost may have worked.
     const { message } = await app.act(action.name, fieldsToSend(action, edits, subject)).finally(app.reload);

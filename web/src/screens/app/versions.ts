@@ -1,13 +1,11 @@
 // The versions and alarms of shared folders, as the app reports them. Pure.
-import { type AppStatus, type Entry, type Fact, factText } from "./status";
+import { type AppStatus, type Entry, factOf, factText } from "./status";
 
 /** A shared folder, and a path within it that is empty for the folder itself. */
 export interface Item {
   name: string;
   path: string;
 }
-
-const factOf = ({ facts = [] }: Entry, wanted: string): Fact | undefined => facts.find(({ name }) => name === wanted);
 
 export const offers = (status: AppStatus | undefined, action: string) => status?.actions.find(({ name }) => name === action);
 export const alarmsOf = (status: AppStatus | undefined): Entry[] => status?.entries.filter(({ kind }) => kind === "alarm") ?? [];

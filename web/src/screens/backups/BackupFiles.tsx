@@ -1,10 +1,8 @@
 import { path } from "../../api/client";
-import { dateTime } from "../../lib/format";
 import { displayName } from "../../lib/names";
-import { useGet } from "../../store/hooks";
-import { Dialog, ErrorNote, Loading, Note, Select } from "../../ui";
+import { Dialog } from "../../ui";
 import { Files } from "../shared/Files";
-import { useForm } from "../shared/hooks";
+import { useBackupChoice } from "./BackupChoice";
 import type { Place } from "./plan";
 
 interface Props {
@@ -18,35 +16,11 @@ interface Props {
 }
 
 export function BackupFiles({ places, first, vm, start, onClose }: Props) {
-  const { form, set } = useForm({ key: (places.find(({ location }) => location === first) ?? places[0])?.key ?? "", backup: "" });
-  const { data, error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>(path`/v1/backups?place=${form.key}`);
-  const choices = (data?.backups ?? []).filter((backup) => backup.vm === vm.id).reverse();
-  const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
+  const { place, backup, field } = useBackupChoice(places, first, vm);
   return (
     <Dialog title={`Files in ${displayName(vm)}`} wide onClose={onClose}>
-      {places.length > 1 && (
-        <Select label="Destination" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
-      )}
-      <ErrorNote error={error} />
-      {!data && !error && <Loading text="Loading backups" />}
-      {data && !backup && <Note>This destination has no backups of this VM.</Note>}
-      {backup && (
-        <>
-          <Select
-            label="Backup"
-            value={backup.id}
-            options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])}
-            onChange={set("backup")}
-          />
-          <Files
-            route={path`/v1/backups/${backup.id}`}
-            place={form.key}
-            start={start}
-            top={vm.name}
-            back={{ vm: vm.id, backup: backup.id }}
-          />
-        </>
-      )}
+      {field}
+      {backup && <Files route={path`/v1/backups/${backup.id}`} place={place} start={start} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />}
     </Dialog>
   );
 }
