@@ -288,7 +288,9 @@ def no_more_space_than_the_source():
 
 def onedrive():
     act("usb", disk="disk", path=r"C:\users\anna", folder="Shared")
-    worker.work([])
+    with mock.patch.object(ntfs, "TAG_CLOUD", -1):  # 0.4.0 skipped the folder, which must not cost it its name
+        worker.work([])
+    again()
     differs({f"OneDrive/{name}": "cloud" for name in ("online.txt", "half.txt", "Photos/…")}
             | {f"Links/{name}": "link" for name in ("junction", "absolute", "relative", "elsewhere")}
             | dict.fromkeys(["dedup", "unknown", "wim"], "needs-windows") | {"torn": "unreadable", "efs": "encrypted"})

@@ -205,6 +205,9 @@ class Journal:
             self.db.execute("INSERT OR IGNORE INTO files (parent, name, is_directory, target, key) VALUES (?,?,?,?,?)",
                             [parent, name, is_directory, target, key])
             [row] = self.rows("parent = ? AND key = ?", parent, key)
+            if row.name == name and row.taken is None:  # such as a link that has become a directory
+                self.update(row, is_directory=is_directory, failure=None)
+
             holder = os.fsdecode(row.name)
             if row.is_directory == is_directory and names.key(holder) == names.key(entry.name):
                 if holder not in siblings:  # only its case has changed
