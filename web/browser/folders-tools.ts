@@ -58,7 +58,7 @@ export async function shownLogin(dialog: Locator): Promise<string> {
       .filter({ has: button(dialog.page(), `Copy the ${what}`) })
       .first()
       .innerText();
-  return `${(await value("user")).trim()}%${(await value("password")).trim()}`;
+  return `${(await value("username")).trim()}%${(await value("password")).trim()}`;
 }
 
 /** Waits for `expected`, but ends at once if the page shows an error. */

@@ -30,6 +30,7 @@ from .common import DATA, VOLUME, Action, Command, Json, Request, Status, fact
 INTERVAL_S = 30 * 86400
 STORED_MAX = 10000  # If more files are damaged, the next scrub lists the rest.
 SHOWN_MAX = 200
+RECHECK_S = 3  # in each report; the remaining files stay listed until the next one
 READ_BYTES = 1 << 20
 DAMAGE = (errno.EIO, errno.EUCLEAN)
 
@@ -64,20 +65,26 @@ def _aligned_buffer() -> mmap.mmap:
     return buffer
 
 
-def is_unreadable(path: str, flags: int = 0, directory: int | None = None) -> bool:
-    """Read a regular file, and tell whether it has a bad block."""
+def find_damage(path: str, flags: int = os.O_DIRECT, directory: int | None = None, at: int | None = None) -> int | None:
+    """Read a regular file, or only its part at one offset, and return the offset of the first part that is damaged.
+
+    The cache may still have a good copy of a bad block. O_DIRECT neither reads that copy nor drops it.
+    """
+    offset = at or 0
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | flags, dir_fd=directory)
-        with open(descriptor, "rb", buffering=0) as file:
-            while file.readinto(_aligned_buffer()):
-                pass
+        try:
+            while (count := os.preadv(descriptor, [_aligned_buffer()], offset)) and at is None:
+                offset += count
+        finally:
+            os.close(descriptor)
     except OSError as error:
-        return error.errno in DAMAGE
-    return False
+        return offset if error.errno in DAMAGE else None
+    return None
 
 
-def _search() -> Iterator[str]:
-    """Yield the damaged files and directories of all folders, except those in the recycle bins."""
+def _search() -> Iterator[tuple[str, int]]:
+    """Yield each damaged file or directory outside the recycle bins, with the offset of its damage."""
     pending = [str(DATA / folder.directory) for folder in store.read().folders]
     bins = {f"{path}/{common.RECYCLE_BIN}" for path in pending}
     while pending:
@@ -87,27 +94,42 @@ def _search() -> Iterator[str]:
                 for entry in entries:
                     if entry.is_dir(follow_symlinks=False) and entry.path not in bins:
                         pending.append(entry.path)
-                    # The cache may still have a good copy, which O_DIRECT neither reads nor drops.
-                    elif entry.is_file(follow_symlinks=False) and is_unreadable(entry.path, os.O_DIRECT):
-                        yield os.path.relpath(entry.path, DATA)
+                    elif entry.is_file(follow_symlinks=False) and (offset := find_damage(entry.path)) is not None:
+                        yield os.path.relpath(entry.path, DATA), offset
         except OSError as error:
             if error.errno in DAMAGE:
-                yield os.path.relpath(directory, DATA)
+                yield os.path.relpath(directory, DATA), 0
 
 
-def _identity(path: str) -> list[int] | None:
-    """Return a value that changes when a file is replaced or saved again, or None if the file is gone."""
+def _change_time(path: str) -> int | None:
+    """Return a file's ctime, 0 if even that cannot be read, or None if the file is gone."""
     try:
-        info = os.lstat(DATA / path)
+        return os.lstat(DATA / path).st_ctime_ns
     except OSError as error:
-        return [] if error.errno in DAMAGE else None
-    return [info.st_ino, info.st_mtime_ns]
+        return 0 if error.errno in DAMAGE else None
 
 
 def damaged() -> list[str]:
-    """Return the damaged files that are still in place, relative to DATA."""
-    return [path for path, identity in common.load("damaged").items()
-            if identity is not None and _identity(path) == identity]
+    """Return the files that are still damaged, relative to DATA.
+
+    A file that has changed is read again at the damaged offset, because a rollback or a partial save keeps bad blocks.
+    """
+    if not common.load("damaged") or not common.is_mounted():
+        return []
+
+    with common.lock("scrub-state"):
+        before, files, deadline = common.load("damaged"), {}, time.monotonic() + RECHECK_S
+        for path, known in before.items():
+            changed = _change_time(path)
+            if changed is not None and (changed == known["changed"] or time.monotonic() > deadline):
+                files[path] = known
+            elif find_damage(str(DATA / path), at=known["offset"]) is not None:
+                files[path] = known | {"changed": changed}
+
+        if files != before:
+            with contextlib.suppress(OSError):
+                common.save("damaged", files)
+    return list(files)
 
 
 def _update(**changes: object) -> None:
@@ -132,8 +154,9 @@ def _scrub(progress: Json, bad_before: int) -> None:
         time.sleep(time.monotonic() - began)  # leaves half of the disk's time to the office
 
     paths = itertools.islice(_search(), STORED_MAX if progress["bad"] else 0)
-    files = {path: _identity(path) for path in sorted(paths)}
-    common.save("damaged", files)
+    files = {path: {"offset": offset, "changed": _change_time(path)} for path, offset in sorted(paths)}
+    with common.lock("scrub-state"):
+        common.save("damaged", files)
 
     # A replaced file leaves its bad blocks in the versions for a while, which is no news.
     if not progress["bad"] or progress["bad"] > bad_before:

@@ -141,11 +141,12 @@ class Watcher:
         self.growth += max(0, used - self.used) if self.used else 0
         self.used = used
 
-        cpu_s = _children_cpu_s()
+        began, cpu_s = time.monotonic(), _children_cpu_s()
         for folder in config.shared():
             if (limit := config.quota_of(folder)) and self.is_urgent(folder, limit):
                 self.count(folder.directory)
-        cpu_s = _children_cpu_s() - cpu_s
+        # The CPU time may include a long count that the other thread has just finished.
+        cpu_s = min(_children_cpu_s() - cpu_s, time.monotonic() - began)
 
         if [folder for folder in config.shared() if self.wanted(config, folder) != folder.restriction]:
             with store.change() as config:

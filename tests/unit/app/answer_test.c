@@ -113,6 +113,7 @@ Test(answer, a_person_gets_exactly_what_is_hers)
                                   owners[owner], "rights", "anna", rights[hers], "secret", "write",
                                   "actions", "use", "secret", "newer", "secret");
         json_object_update(entry, fields);
+        json_object_set_new(entry, "overrides", json_pack("{ss}", "secret", "none"));
         json_auto_t *status =
             checked(json_pack("{s[o] s[{ss sb sb} {ss}] s[{ss ss}] s[{ss ss ss}]}", "entries",
                               entry, "actions", "name", "use", "entry", true, "people", open,

@@ -111,7 +111,7 @@ class Restore:
         if there is None or not stat.S_ISREG(there.st_mode):
             return None
         flags = os.O_DIRECT if "/".join([*folder, *path[:-1], name]) in self.damaged else 0
-        if not scrub.is_unreadable(name, flags, directory):
+        if scrub.find_damage(name, flags, directory) is None:
             return None
 
         with writer.open_directory(folder, [common.RECYCLE_BIN, *path[:-1]]) as recycled:
