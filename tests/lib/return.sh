@@ -10,6 +10,9 @@ old_folder() { echo "$lab_folder/nodes/n1/state/vms/$(vm_field n2 "$1" id)"; }  
 replica_disk() { echo "$lab_folder/nodes/$1/state/replicas/$(vm_field n2 "$2" id)/disk.qcow2"; } # NODE VM
 snapshot_count_is() { [ "$(qemu-img info -U --output=json "$1" | jq '.snapshots | length')" = "$2" ]; } # FILE COUNT
 
+number_at() { od -An -tu8 --endian=big -j "$2" -N 8 "$1" | tr -d ' '; } # FILE OFFSET
+corrupt_refcounts() { dd if=/dev/zero of="$1" bs=1 count=2 seek="$(number_at "$1" "$(number_at "$1" 48)")" conv=notrunc status=none; } # FILE
+
 # The VM gets a replica, and then a write that the replica lacks. $last has its markers.
 protect_and_write() { # VM
     must_succeed ppn_via n1 protect "$1" --every 1h

@@ -60,6 +60,7 @@ def crashed_holder(bench: Bench) -> None:
     bench.change()
     cut_power_in_update(bench)
 
+    lab("cut", "n1", "n2")  # on a plain mesh, its kernel would still answer, which prevents a failover
     lab("start", "n2")
     if bench.kind == "encrypted":  # a machine that starts alone needs the recovery phrase
         subprocess.run([sys.executable, "tests/lib/paper.py", bench.work / "paper", "tools/lab", "exec", "n2",
