@@ -206,12 +206,16 @@ def main() -> int:
     parser.add_argument("--rows", nargs="+", choices=rows, default=rows)
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS)
     parser.add_argument("--seconds", type=int, default=30, help="of each of the four turns of the row writes")
+    parser.add_argument("--change-every", type=int, default=64, metavar="MIB",
+                        help="before a routine job, the guest overwrites 1 MiB in every MIB (default: 64)")
     parser.add_argument("--mesh", choices=("auto", "plain"), default="auto", help="plain saves the time of WireGuard")
     parser.add_argument("--bin", help=argparse.SUPPRESS)
     parser.add_argument("--image", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if min(options.mib) < CHANGED_MIB:
         parser.error(f"--mib is at least {CHANGED_MIB}")
+    if options.change_every < 1:
+        parser.error("--change-every is at least 1")
     if not shutil.which("nbdcopy"):
         sys.exit("bench: nbdcopy is missing; run: sudo tools/install-packages bench")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the file systems are unmounted

@@ -17,7 +17,6 @@ from sizes_meter import NODES, Cost, Use, metered, own_file_system, use_until_en
 
 MEMORY_MIB = 192
 DATA_AT_MIB = 192  # the guest's system is stored below the data
-CHANGE_EVERY_MIB = 64
 
 
 def ppn(*words: object, node: str = "n1") -> Use:
@@ -140,10 +139,12 @@ class Bench:
             dd if=/dev/urandom of=/dev/vda bs={size_bytes} count=1 seek=$(({first} + n * {stride})) conv=notrunc
             done 2>/dev/null; sync""")
 
-    def change(self, node: str = "n1") -> None:
-        """The guest overwrites and flushes 1 MiB in every 64 of its data, at other offsets in each call."""
+    def change(self, node: str = "n1", parts: int = 1) -> None:
+        """The guest overwrites 1 MiB in every --change-every, at other offsets in each call.
+
+        A row can divide that amount among several calls, by passing their number as `parts`."""
         self.changes += 1
-        for at_mib in range(DATA_AT_MIB + self.changes, DATA_AT_MIB + self.mib, CHANGE_EVERY_MIB):
+        for at_mib in range(DATA_AT_MIB + self.changes, DATA_AT_MIB + self.mib, parts * self.options.change_every):
             if self.linux:
                 on(node, "ppn", "ssh", "web",
                    f"dd if=/dev/urandom of=/dev/vda bs=1M count=1 seek={at_mib} conv=notrunc,fsync")

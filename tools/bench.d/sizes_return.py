@@ -23,7 +23,7 @@ def succeeds_on_n2(*words: str) -> bool:
 def returning(bench: Bench) -> None:
     ppn("protect", "web", "--every", "1h")
     bench.back_up()
-    bench.change()
+    bench.change(parts=2)
     lab("off", "n1")
     lab("cut", "n1", "n2")  # on a plain mesh, its kernel would still answer, which prevents a failover
     until("the failover", lambda: succeeds_on_n2("takeover", "n1", "--yes"))
@@ -33,7 +33,7 @@ def returning(bench: Bench) -> None:
 
     # Both machines may read before the meter can start, so their counters are taken separately.
     before = use_of_node("n2")
-    bench.change("n2")
+    bench.change("n2", parts=2)
     used = used_bytes(bench.folders["n1"])
     lab("heal")
     lab("start", "n1")

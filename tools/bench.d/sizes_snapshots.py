@@ -10,13 +10,12 @@ from sizes_meter import metered
 from sizes_pool import DATA_AT_MIB, Bench, guest, ppn
 
 LINUX = True
-CHANGE_KIB, CHANGE_EVERY_MIB = 512, 128
 
 
 def overwrite(bench: Bench) -> str:
     """A script for the guest."""
-    return f"""for at in $(seq {DATA_AT_MIB} {CHANGE_EVERY_MIB} {DATA_AT_MIB + bench.mib - 1}); do
-        dd if=/dev/urandom of=/dev/vda bs={CHANGE_KIB}k count=1 seek=$((at * 1024 / {CHANGE_KIB})) conv=notrunc || exit
+    return f"""for at in $(seq {DATA_AT_MIB} {bench.options.change_every} {DATA_AT_MIB + bench.mib - 1}); do
+        dd if=/dev/urandom of=/dev/vda bs=1M count=1 seek=$at conv=notrunc || exit
         done; sync"""
 
 
