@@ -116,7 +116,8 @@ def rollback_seconds(version: str) -> float:
 
 
 def measure_rollback(version: str, count: int) -> None:
-    rounds = [(rollback_seconds(version), copy_seconds(version)) for _ in range(ROLLBACK_ROUNDS if count == COUNTS[0] else 1)]
+    repeats = ROLLBACK_ROUNDS if count == COUNTS[0] else 1
+    rounds = [(rollback_seconds(version), copy_seconds(version)) for _ in range(repeats)]
     ours, plain = map(statistics.median, zip(*rounds))
     report(f"{count} files: rollback / cp -a --reflink", ours / plain, f"{ours:.1f} s and {plain:.1f} s", most=2)
 

@@ -68,12 +68,12 @@ export async function succeeds(page: Page, expected: Locator): Promise<void> {
 }
 
 export async function play(steps: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>>): Promise<void> {
-await visit("n1", async (here) => {
-  const page = await here.open(await here.link());
-  for (const name of process.argv.slice(3)) {
-    const step = steps[name];
-    assert.ok(step, `there is no step ${name}`);
-    await here.step(name, () => step(page, here));
-  }
-});
+  await visit("n1", async (here) => {
+    const page = await here.open(await here.link());
+    for (const name of process.argv.slice(3)) {
+      const step = steps[name];
+      assert.ok(step, `there is no step ${name}`);
+      await here.step(name, () => step(page, here));
+    }
+  });
 }

@@ -55,7 +55,7 @@ def requested(request: Request) -> Item:
     except UnicodeError:
         fits = False
     if not fits or "." in parts or ".." in parts:
-        raise Refused("invalid", "That is not a valid path. Enter a path within the folder, such as Offers/2026.", "path")
+        raise Refused("invalid", "That is not a valid path. Enter one within the folder, such as Offers/2026.", "path")
     return Item(folder.name, folder.directory, parts)
 
 
@@ -65,5 +65,6 @@ def requested_version(request: Request, item: Item) -> int:
     if version is None:
         raise Refused("not_found", "That version does not exist. Choose one from the list of versions.", "version")
     if not item.is_in(versions.path_of(version)):
-        raise Refused("not_found", f'"{item}" is not in that version. Check the path, or choose another version.', "path")
+        raise Refused("not_found", f'"{item}" is not in that version. Check the path, or choose another version.',
+                      "path")
     return version

@@ -84,7 +84,8 @@ def free_space(request: Request) -> Json:
 
     affected = [version for version in versions.listed() if job.versions[0] < version < last] + [last]
     purge.need_released(affected)
-    return {"message": "Deleting the replaced files.", "job": jobs.start(Job("purge", job.item, affected, parent=job.name))}
+    name = jobs.start(Job("purge", job.item, affected, parent=job.name))
+    return {"message": "Deleting the replaced files.", "job": name}
 
 
 def start_purge(request: Request) -> Json:

@@ -203,7 +203,7 @@ def problems() -> list[Json]:
             HEARTBEAT.write_text(str(now))
         if now - int(HEARTBEAT.read_text()) > SILENT_S and common.is_mounted():
             return [volume.problem("detection-stopped", "warning",
-                                   "Mass changes, such as those of ransomware, are not being detected. Restart the app.")]
+                                   "The detection of ransomware and other mass changes has stopped. Restart the app.")]
     return []
 
 

@@ -44,7 +44,10 @@ function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
           <Suspend app={app} login={alarm.name} />
         </li>
         <li>
-          <Step title="2. Get the files back" hint="You see what will change first, and you can undo a rollback. It also works on a full disk." />
+          <Step
+            title="2. Get the files back"
+            hint="You see what will change first, and you can undo a rollback. It also works on a full disk."
+          />
           <div class="row">
             {foldersOf(alarm).map((name) => (
               <Opens key={name} small dialog={(close) => <RollbackDialog app={app} first={{ name }} onClose={close} />}>

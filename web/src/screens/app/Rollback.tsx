@@ -86,7 +86,12 @@ export function RollbackDialog({ app, first, onClose, onStarted }: Props) {
   const showPreview = async () => {
     if (fromBackup) {
       const listed = await app.act<VersionList>("version-list", item);
-      await run(path`/v1/vms/${app.vm.id}/put-back`, { path: listed.path, backup: backups.backup?.id, place: backups.place, stage: source });
+      await run(path`/v1/vms/${app.vm.id}/put-back`, {
+        path: listed.path,
+        backup: backups.backup?.id,
+        place: backups.place,
+        stage: source,
+      });
     }
     setPreviewed({ key, preview: await app.act<Preview>("rollback-preview", fields) });
     return "stay";

@@ -9,17 +9,28 @@ import type { Place } from "./plan";
 export function useBackupChoice(places: Place[], first: string | undefined, vm: { id: string }) {
   const { form, set } = useForm({ key: "", backup: "" });
   const place = form.key || ((places.find(({ location }) => location === first) ?? places.at(0))?.key ?? "");
-  const { data, error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>(place ? path`/v1/backups?place=${place}` : null);
+  const { data, error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>(
+    place ? path`/v1/backups?place=${place}` : null,
+  );
   const choices = (data?.backups ?? []).filter((backup) => backup.vm === vm.id).reverse();
   const backup = choices.find(({ id }) => id === form.backup) ?? choices.at(0);
 
   const field = (
     <>
-      {places.length > 1 && <Select label="Destination" value={place} options={places.map(({ key, location }) => [key, location])} onChange={set("key")} />}
+      {places.length > 1 && (
+        <Select label="Destination" value={place} options={places.map(({ key, location }) => [key, location])} onChange={set("key")} />
+      )}
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Loading backups" />}
       {data && !backup && <Note>This destination has no backups of this VM.</Note>}
-      {backup && <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])} onChange={set("backup")} />}
+      {backup && (
+        <Select
+          label="Backup"
+          value={backup.id}
+          options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])}
+          onChange={set("backup")}
+        />
+      )}
     </>
   );
   return { place, backup, field };

@@ -20,7 +20,9 @@ export function BackupFiles({ places, first, vm, start, onClose }: Props) {
   return (
     <Dialog title={`Files in ${displayName(vm)}`} wide onClose={onClose}>
       {field}
-      {backup && <Files route={path`/v1/backups/${backup.id}`} place={place} start={start} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />}
+      {backup && (
+        <Files route={path`/v1/backups/${backup.id}`} place={place} start={start} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
+      )}
     </Dialog>
   );
 }

@@ -332,7 +332,9 @@ export function Files(props: Props) {
       <ErrorNote error={error ?? searched.error} />
       {lacking && <Unreadable {...lacking} />}
       <Outcome task={task} outcome={outcome} />
-      {(waiting !== "" || (!data && !error)) && <Loading text={waiting || (props.own ? "Loading files" : "Reading the disk. The first folder may take a minute.")} />}
+      {(waiting !== "" || (!data && !error)) && (
+        <Loading text={waiting || (props.own ? "Loading files" : "Reading the disk. The first folder may take a minute.")} />
+      )}
       {data?.files && (
         <form class="row" onSubmit={searchAll}>
           <Search label="Find in this folder" value={wanted} onInput={(text) => setSearch({ wanted: text, deep: false })} />
@@ -347,7 +349,12 @@ export function Files(props: Props) {
       )}
       {data && !searching && found.length === 0 && <p class="muted">Nothing here.</p>}
       <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
-      {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. {props.own ? "Search to find them." : "Search, or download the whole folder."}</p>}
+      {hidden > 0 && (
+        <p class="hint">
+          {count(hidden, "more entry", "more entries")} not shown.{" "}
+          {props.own ? "Search to find them." : "Search, or download the whole folder."}
+        </p>
+      )}
     </div>
   );
 }

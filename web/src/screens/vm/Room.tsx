@@ -75,7 +75,10 @@ export function Room({ vm }: { vm: Vm }) {
           </p>
           <UsageMeter usage={usage} />
           {isShare(vm) && usage.grows_live && isShort && !hasError && (
-            <p class="hint">Deleted and overwritten files still use disk space. Once you are sure that your current files are intact, you can free it under “Previous versions”.</p>
+            <p class="hint">
+              Deleted and overwritten files still use disk space. Once you are sure that your current files are intact, you can free it
+              under “Previous versions”.
+            </p>
           )}
         </div>
       ) : (
