@@ -34,6 +34,7 @@ async function scanner(page: Page): Promise<void> {
 async function quota(page: Page): Promise<void> {
   const dialog = page.getByRole("dialog");
   await go(page, "Folders");
+  note("address", await officeAddress(page));
   await button(page, "Change: Shared").click();
   assert.equal(await dialog.getByLabel("Anna").inputValue(), "write");
   await dialog.getByLabel("Quota").fill("20M");

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from . import common, people, quota, recycle, samba, sizes, store
 from .common import DATA, Action, Json, Refused, Request, Status, fact, field
-from .model import MAX_FOLDERS, OWNER, RIGHTS, Config, Folder, checked_name
+from .model import MAX_FOLDERS, RIGHTS, Config, Folder, checked_name
 
 NETBIOS_NAME_LENGTH = 15
 

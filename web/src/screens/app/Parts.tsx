@@ -25,6 +25,7 @@ export function Asking({ app: { vm, status, error, reload, unlock } }: { app: Ap
       </Note>
     );
   }
+  if (error.code === "busy") return <Note>The app is busy. Its details will be updated here when it is ready.</Note>;
   if (vm.health === "starting") return <Note>{vm.name} is starting. Details will appear here when it is ready.</Note>;
   return (
     <>
