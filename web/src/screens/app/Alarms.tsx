@@ -51,7 +51,7 @@ function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
           <div class="row">
             {foldersOf(alarm).map((name) => (
               <Opens key={name} small dialog={(close) => <RollbackDialog app={app} first={{ name }} onClose={close} />}>
-                Roll back <bdi>{name}</bdi>
+                Roll back {name}
               </Opens>
             ))}
           </div>
