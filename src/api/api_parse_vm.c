@@ -215,47 +215,6 @@ static const struct api_field run_fields[] = {
     {API_BOOL(struct api_run, wait_ready, "wait_ready")},
     API_FIELDS_END};
 
-/* Cloud images already have these accounts, and nobody can log in to them. Only new VMs are checked,
- * so that an existing VM with such a user can still be restored and imported. */
-static void check_user(struct api_fields *fields, const char *user)
-{
-    static const char *const system_accounts[] = {"_apt",
-                                                  "adm",
-                                                  "backup",
-                                                  "bin",
-                                                  "daemon",
-                                                  "games",
-                                                  "irc",
-                                                  "list",
-                                                  "lp",
-                                                  "mail",
-                                                  "man",
-                                                  "messagebus",
-                                                  "news",
-                                                  "nobody",
-                                                  "operator",
-                                                  "polkitd",
-                                                  "proxy",
-                                                  "sshd",
-                                                  "sync",
-                                                  "sys",
-                                                  "systemd-network",
-                                                  "systemd-resolve",
-                                                  "systemd-timesync",
-                                                  "tcpdump",
-                                                  "uucp",
-                                                  "uuidd",
-                                                  "www-data"};
-
-    for (size_t i = 0; i < sizeof(system_accounts) / sizeof(system_accounts[0]); i++) {
-        if (strcmp(user, system_accounts[i]) == 0)
-            api_fields_fail(fields,
-                            "field \"user\": %s is a system account in Linux images and "
-                            "cannot log in; choose another name",
-                            user);
-    }
-}
-
 static void read_run(struct api_fields *fields, struct api_run *run)
 {
     struct ppn_vm_spec *spec = &run->spec;
@@ -279,7 +238,6 @@ static void read_run(struct api_fields *fields, struct api_run *run)
     read_user_data(fields, run);
     read_network(fields, spec);
     settle_by_hand(fields, spec, given);
-    check_user(fields, spec->config.user);
     if (ppn_vm_config_settle(&spec->config, given, &cause) != PPN_OK)
         api_fields_fail(fields, "%s", cause.text);
     if (fields->error == PPN_OK && spec->config.name[0] == '\0')

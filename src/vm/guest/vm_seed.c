@@ -281,15 +281,24 @@ static const char zone_script[] =
     "ln -sf ../usr/share/zoneinfo/$zone /etc/localtime\n"
     "[ ! -f /etc/timezone ] || echo $zone >/etc/timezone\n";
 
-/* Creates the user if the image has a group of the same name, such as Ubuntu's "admin", because
- * cloud-init's own useradd would fail. cloud-init then adds the keys, the password and sudo. */
+/* Handles a user name that the image already has, which only the guest can know. A system account,
+ * such as Debian's "backup", gets a shell and a warning. With a group of that name, such as Ubuntu's
+ * "admin", cloud-init's useradd would fail, so the user is created here. In both cases cloud-init
+ * then adds the keys, the password and sudo. */
 static const char user_script[] =
     "#!/bin/sh\n"
     "user=%s\n"
     "[ -d " INSTANCE_FOLDER " ] && [ ! -e " INSTANCE_FOLDER "/ppn-ready ] || exit 0\n"
-    "cut -d: -f1 /etc/group | grep -qxF $user && ! id $user >/dev/null 2>&1 || exit 0\n"
     "shell=/bin/bash\n"
     "[ -x $shell ] || shell=/bin/sh\n"
+    "line=$(awk -F: -v u=$user '$1 == u && ($3 < 1000 || $3 == 65534) &&\n"
+    "    $7 ~ /(nologin|false|sync)$/ { print NR; exit }' /etc/passwd)\n"
+    "if [ -n \"$line\" ] && sed -i \"${line}s|[^:]*\\$|$shell|\" /etc/passwd; then\n"
+    "    echo \"Warning: $user is a system account of this image. PPN has enabled its login, and\" \\\n"
+    "        \"services that run as $user can use sudo. To avoid this, choose another user name.\" |\n"
+    "        tee -a /etc/motd >/dev/console\n"
+    "fi\n"
+    "cut -d: -f1 /etc/group | grep -qxF $user && ! id $user >/dev/null 2>&1 || exit 0\n"
     "useradd -m -g $user -s $shell $user || adduser -D -G $user -s $shell $user\n";
 
 /* The user, the host key, and the two scripts that tell how far the first boot is. */

@@ -226,8 +226,6 @@ Test(body, hostile_runs)
         {"{" ID ",\"image\":\"a\",\"vcpus\":0}", "vcpus"},
         {"{" ID ",\"image\":\"a\",\"disk_bytes\":5}", "disk_bytes"},
         {"{" ID ",\"image\":\"a\",\"user\":\"Root\"}", "\\\"user\\\""},
-        {"{" ID ",\"image\":\"a\",\"user\":\"backup\"}", "system account"},
-        {"{" ID ",\"image\":\"a\",\"user\":\"operator\"}", "system account"},
         {"{" ID ",\"image\":\"a\",\"user\":\"a:b\"}", "\\\"user\\\""},
         {"{" ID ",\"image\":\"a\",\"ssh_keys\":[\"x\"]}", "ssh_keys"},
         {"{" ID ",\"image\":\"a\",\"ssh_keys\":[\"ssh-rsa AAAAAAAAAAAAAAAAAAAAAAA\\nx\"]}",
