@@ -1042,7 +1042,7 @@ paths:
       operationId: set_address
       x-from: local
       summary: Tells the pool a machine's new public address
-      description: Fails without changing anything unless the machine answers there over UDP, or is this node.
+      description: Fails without changing anything unless the machine answers there over UDP. This node's own address must be one that it has, or at which a trusted member sees it.
       requestBody:
         content:
           application/json:
@@ -4001,6 +4001,7 @@ components:
         node: { type: string }
         address: { type: string, description: Empty if the machine has no public address }
         dns_name: { type: string, description: Empty if it has none }
+        assigned: { type: boolean, description: "An address was set with this route, and can be reset" }
         advertised: { type: boolean, description: The machine already advertises this address }
         reachable: { type: boolean, description: At least one port answered }
         blocked: { type: string, description: "The ports that did not answer, such as `udp:51821-52077,tcp:443`" }

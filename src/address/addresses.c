@@ -11,6 +11,8 @@
 enum {
     TICK_S = 3,
     LOOK_UP_S = 30,
+    LOOKUPS_MAX = OS_WORKER_THREADS_MAX,
+    LOOKUPS_FOR_RELAYS = 2, /* of those, this many are reserved */
     TEST_OPEN_S = 60,
     TEST_CLOSED_S = 10,
     OUTDATED_S = 15 /* a new profile has arrived by then */
@@ -21,6 +23,8 @@ struct tracked {
     struct ppn_node_id id;
     struct address_search search;
     struct ppn_instant look_up_at[SEARCH_CLUES];
+    bool resolving;
+    enum search_clue resolving_clue;
     struct ppn_instant outdated_at;
 
     struct port_test test;
@@ -30,16 +34,14 @@ struct tracked {
 };
 
 struct node_addresses {
-    const struct node_flows *flows; /* NULL: closed during a lookup */
+    const struct node_flows *flows;
     struct node_shared_watch watch;
     struct os_timer timer;
     struct address_own own;
     bool settings_changed;
-    struct { /* one at a time, because parallel lookups would occupy all worker threads */
-        bool running;
-        struct ppn_node_id member;
-        enum search_clue clue;
-    } lookup;
+    /* Opened at the first lookup. On the pool's worker, slow names would delay disk writes. */
+    struct os_worker *resolver;
+    uint32_t lookups;
     uint32_t count;
     struct tracked *list[NODE_ADDRESSES_MAX];
 };
@@ -90,10 +92,7 @@ static void forget(struct node_addresses *addresses, uint32_t index)
  * so such an address may still be needed as a lead. */
 static struct ppn_profile profile_of(const struct node_flows *flows, const struct ppn_node_id *id)
 {
-    struct ppn_profile profile;
-    if (!node_profile_by_id(flows->pool, id, &profile))
-        return (struct ppn_profile){0};
-
+    struct ppn_profile profile = address_profile(flows->pool, id);
     struct ppn_endpoint advertised = address_public(&profile);
     for (uint32_t i = profile.candidate_count; advertised.port != 0 && i-- > 0;) {
         struct ppn_candidate *own = &profile.candidates[i];
@@ -131,41 +130,37 @@ static struct search_contact contact_with(const struct node_flows *flows,
 static void on_resolved(void *context, enum ppn_error error, const struct ppn_endpoint *endpoints,
                         uint32_t count)
 {
-    struct node_addresses *addresses = context;
-    addresses->lookup.running = false;
-    if (addresses->flows == NULL) {
-        free(addresses);
-        return;
-    }
+    struct tracked *member = context;
+    struct node_addresses *addresses = member->addresses;
+    addresses->lookups--;
+    member->resolving = false;
+    member->look_up_at[member->resolving_clue] = ppn_after(os_now(addresses->flows->pool->loop), ppn_seconds(LOOK_UP_S));
 
-    struct tracked *member = find(addresses, &addresses->lookup.member);
-    struct ppn_profile profile = profile_of(addresses->flows, &addresses->lookup.member);
-    for (uint32_t i = 0; member != NULL && error == PPN_OK && i < count; i++) {
-        if (address_is_named(&profile, &endpoints[i]))
-            continue;
-        address_search_clue(&member->search, addresses->lookup.clue, &endpoints[i]);
-        os_timer_after(&addresses->timer, ppn_ms(0));
-        return;
-    }
+    _Static_assert((int)OS_RESOLVED_MAX <= (int)SEARCH_RECORDS, "every record is tried");
+    if (error == PPN_OK)
+        address_search_clue(&member->search, member->resolving_clue, endpoints, count);
+    os_timer_after(&addresses->timer, ppn_ms(0));
 }
 
-static void look_up(struct tracked *member, enum search_clue clue, const struct node_host *host)
+static void look_up(struct tracked *member, const struct ppn_profile *profile, enum search_clue clue, const struct node_host *host)
 {
     struct node_addresses *addresses = member->addresses;
-    const struct node_pool *pool = addresses->flows->pool;
+    struct os_loop *loop = addresses->flows->pool->loop;
     struct ppn_endpoint endpoint = {.port = 0};
     if (host->host[0] == '\0' || address_literal(host, &endpoint)) {
-        address_search_clue(&member->search, clue, &endpoint);
+        address_search_clue(&member->search, clue, &endpoint, endpoint.port != 0);
         return;
     }
-    if (addresses->lookup.running || !ppn_due(member->look_up_at[clue], os_now(pool->loop)))
+
+    uint32_t limit = LOOKUPS_MAX - (profile->relay_port != 0 ? 0 : LOOKUPS_FOR_RELAYS);
+    if (member->resolving || addresses->lookups >= limit || !ppn_due(member->look_up_at[clue], os_now(loop)))
+        return;
+    if (addresses->resolver == NULL && os_worker_open(loop, LOOKUPS_MAX, &addresses->resolver, NULL) != PPN_OK)
         return;
 
-    member->look_up_at[clue] = ppn_after(os_now(pool->loop), ppn_seconds(LOOK_UP_S));
-    addresses->lookup.member = member->id;
-    addresses->lookup.clue = clue;
-    addresses->lookup.running =
-        os_resolve(pool->worker, host->host, host->port, on_resolved, addresses) == PPN_OK;
+    member->resolving_clue = clue;
+    member->resolving = os_resolve(addresses->resolver, host->host, host->port, on_resolved, member) == PPN_OK;
+    addresses->lookups += member->resolving;
 }
 
 static void gather_clues(struct tracked *member, const struct ppn_profile *profile)
@@ -173,11 +168,11 @@ static void gather_clues(struct tracked *member, const struct ppn_profile *profi
     uint16_t port = address_public(profile).port;
     struct node_host host = {.port = port != 0 ? port : PPN_PORT_PUBLIC};
     (void)ppn_text_copy(host.host, sizeof(host.host), profile->dns_name);
-    look_up(member, SEARCH_DNS, &host);
+    look_up(member, profile, SEARCH_DNS, &host);
 
     if (address_assigned(member->addresses->flows->shared, &member->id, &host) == 0)
         host.host[0] = '\0';
-    look_up(member, SEARCH_ASSIGNED, &host);
+    look_up(member, profile, SEARCH_ASSIGNED, &host);
 }
 
 static void search(struct tracked *member, const struct ppn_profile *profile)
@@ -205,7 +200,7 @@ void node_addresses_suggest(struct node_addresses *addresses, const struct ppn_n
     if (member == NULL || !node_mesh_dialable(addresses->flows->mesh, endpoint))
         return;
 
-    address_search_clue(&member->search, SEARCH_LOCAL, endpoint);
+    address_search_clue(&member->search, SEARCH_LOCAL, endpoint, 1);
     os_timer_after(&addresses->timer, ppn_ms(0));
 }
 
@@ -300,7 +295,7 @@ uint32_t node_addresses_blocked(const struct node_addresses *addresses,
 
     struct node_member other;
     for (uint32_t cursor = 0; blocked != 0 && node_member_next(flows->pool, &cursor, &other);) {
-        if (node_member_alive(flows->pool, &other.id) &&
+        if (node_member_alive(flows->pool, &other.id) && node_shared_trusted(flows->pool, &other.id) &&
             address_report_read(profile_of(flows, &other.id).port_report, relay, &closed)) {
             judged = true;
             blocked &= closed;
@@ -317,7 +312,7 @@ static void update_list(struct node_addresses *addresses)
     struct node_member member;
     struct node_host host;
     for (uint32_t i = addresses->count; i-- > 0;) {
-        if (!node_member_by_id(flows->pool, &addresses->list[i]->id, &member))
+        if (!addresses->list[i]->resolving && !node_member_by_id(flows->pool, &addresses->list[i]->id, &member))
             forget(addresses, i);
     }
 
@@ -377,11 +372,10 @@ void node_addresses_close(struct node_addresses *addresses)
         return;
 
     node_shared_unwatch(addresses->flows->shared, &addresses->watch);
+    if (addresses->resolver != NULL)
+        os_worker_close(addresses->resolver);
     os_timer_stop(&addresses->timer);
     while (addresses->count > 0)
         forget(addresses, 0);
-
-    addresses->flows = NULL;
-    if (!addresses->lookup.running)
-        free(addresses);
+    free(addresses);
 }

@@ -7,10 +7,11 @@
  *   failure                              result
  *   a clue or a DNS answer is wrong      nobody there can answer a PING, so the search continues
  *   a DNS lookup fails                   the last result stays, and the lookup is repeated
+ *   a member's name resolves slowly      other lookups continue, and some are reserved for relays
  *   this daemon restarts                 the clues return from the settings, profiles and seeds
  *   the member keeps its old profile     the lead stays, also for relaying; a problem says so
  *   one test loses its packets           nothing: a port must fail two tests in a row
- *   this machine's network blocks ports  nothing, if another member reports that they are open */
+ *   this machine's network blocks ports  nothing, if a trusted member reports that they are open */
 
 #include "address/port_test.h"
 
@@ -20,7 +21,7 @@ enum { NODE_ADDRESSES_MAX = 256 }; /* members that are tracked; as many get ping
 
 /* NULL: out of memory. */
 struct node_addresses *node_addresses_open(const struct node_flows *flows);
-/* NULL is allowed. Call it before the pool's worker is closed. */
+/* NULL is allowed. Waits for running lookups. */
 void node_addresses_close(struct node_addresses *addresses);
 
 /* Adds a clue that only this machine has. */
@@ -35,6 +36,7 @@ bool node_addresses_outdated(const struct node_addresses *addresses,
 
 /* Records the result of a finished test. */
 void node_addresses_tested(struct node_addresses *addresses, const struct port_test *test);
-/* The set of a relay's ports that are closed for every live member that has tested them. */
+/* The set of a relay's ports that are closed for this machine and every live, trusted member, as far
+ * as they have tested them. */
 uint32_t node_addresses_blocked(const struct node_addresses *addresses,
                                 const struct ppn_node_id *relay);

@@ -1,11 +1,26 @@
 // SPDX-License-Identifier: ISC
 #include "address/port_test.h"
 
+#include <string.h>
+
+#include "os/os_public.h"
 #include "os/os_random.h"
 #include "os/os_stream.h"
 
 /* The test counts rounds instead of time, so that a busy machine does not miss the answers. */
 enum { ROUNDS = 8, ROUND_MS = 500 };
+
+struct ppn_profile address_profile(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct node_member member;
+    struct ppn_profile profile;
+    if (!node_member_by_id(pool, id, &member) || !node_profile_by_id(pool, id, &profile))
+        return (struct ppn_profile){0};
+
+    if ((member.rights & PPN_RIGHT_RELAY) == 0)
+        profile.relay_port = 0;
+    return profile;
+}
 
 static void note_open(struct port_test *test, uint32_t port)
 {
@@ -47,6 +62,20 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     ((struct port_dial *)context)->stream = NULL;
 }
 
+static bool may_dial(const struct port_test *test)
+{
+    const struct node_mesh *mesh = test->flows->mesh;
+    const uint8_t *address = test->at.address;
+    if ((test->open & ADDRESS_UDP) != 0 || (os_address_is_public(address) && !node_mesh_on_link(mesh, address)))
+        return true;
+
+    /* An answer through the TCP fallback counts too. */
+    const struct path_candidate *path = node_mesh_proven_path(mesh, &test->member);
+    struct ppn_endpoint bridge;
+    return path != NULL && path->class == PATH_TCP && node_mesh_tcp_endpoint(mesh, &path->endpoint, &bridge) &&
+           memcmp(bridge.address, address, sizeof(bridge.address)) == 0;
+}
+
 /* False: this machine cannot test the port. */
 static bool probe(struct port_test *test, uint32_t port)
 {
@@ -59,11 +88,13 @@ static bool probe(struct port_test *test, uint32_t port)
     if (address_has(ADDRESS_UDP, port))
         return node_mesh_ping(test->flows->mesh, &test->member, &target.to, port != ADDRESS_MESH,
                               test->nonce + port);
+    if (!may_dial(test))
+        return false;
 
     struct port_dial *dial = &test->dials[port];
     const struct os_stream_config config = {.handler = &handler, .context = dial};
     dial->test = test;
-    if (test->rounds == 0 &&
+    if (!address_has(test->tested, port) &&
         os_stream_connect(test->flows->pool->loop, &target, &config, &dial->stream, NULL) != PPN_OK)
         dial->stream = NULL;
     return true;
@@ -72,25 +103,24 @@ static bool probe(struct port_test *test, uint32_t port)
 static void on_round(void *context)
 {
     struct port_test *test = context;
-    if (test->rounds == ROUNDS || (test->rounds > 0 && test->open == test->tested)) {
+    for (uint32_t port = 0; test->rounds < ROUNDS && port < ADDRESS_PORTS; port++) {
+        if (address_has(test->ports.used & ~test->open, port) && probe(test, port))
+            test->tested |= 1U << port;
+    }
+
+    if (test->rounds == ROUNDS || test->open == test->tested) {
         port_test_stop(test);
         test->done(test->context);
         return;
     }
 
-    for (uint32_t port = 0; port < ADDRESS_PORTS; port++) {
-        if (address_has(test->ports.used & ~test->open, port) && probe(test, port))
-            test->tested |= 1U << port;
-    }
     test->rounds++;
     os_timer_after(&test->timer, ppn_ms(ROUND_MS));
 }
 
 void port_test_start(struct port_test *test, const struct ppn_endpoint *at)
 {
-    struct ppn_profile profile;
-    if (!node_profile_by_id(test->flows->pool, &test->member, &profile))
-        profile = (struct ppn_profile){0};
+    struct ppn_profile profile = address_profile(test->flows->pool, &test->member);
 
     test->at = *at;
     test->ports = address_ports_of(&profile, at->port);

@@ -2,11 +2,17 @@
 #pragma once
 
 /* Tests which of a member's ports this machine can reach at one address. A UDP port gets a path
- * PING, whose answer also proves that the member is there. A TCP port gets an empty connection. */
+ * PING, which only the member can answer. A TCP port gets an empty connection.
+ *
+ * A member chooses its own address and ports. So that it cannot scan this machine's network, a private
+ * or on-link address gets a connection only after the member has answered there. */
 
 #include "address/core/ports.h"
 #include "node/mesh/mesh.h"
 #include "node/pool/flows.h"
+
+/* A member's profile, with a relay port only if it has the right to relay. All zero if unknown. */
+struct ppn_profile address_profile(const struct node_pool *pool, const struct ppn_node_id *id);
 
 /* The caller embeds this struct, zeroed, and sets the fields of the first group. */
 struct port_test {

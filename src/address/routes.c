@@ -9,6 +9,7 @@
 #include "address/addresses.h"
 #include "address/assigned.h"
 #include "address/core/search.h"
+#include "base/endpoint.h"
 #include "input/address.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -63,8 +64,10 @@ static json_t *describe(const struct inquiry *inquiry)
     if (sets)
         name = address_literal(&inquiry->host, &literal) ? "" : inquiry->host.host;
 
-    return json_pack("{ss ss ss sb sb so ss so*}", "node", inquiry->name, "address", address,
-                     "dns_name", name, "advertised",
+    struct node_host host;
+    bool assigned = address_assigned(test->flows->shared, &test->member, &host) != 0;
+    return json_pack("{ss ss ss sb sb sb so ss so*}", "node", inquiry->name, "address", address,
+                     "dns_name", name, "assigned", assigned, "advertised",
                      address_is_advertised(&inquiry->profile, &test->at), "reachable",
                      test->open != 0, "ports", list_ports(test), "blocked", blocked, "shared",
                      sets ? json_boolean(inquiry->shares) : NULL);
@@ -108,8 +111,7 @@ static struct inquiry *begin(const struct node_call *call, void (*tested)(void *
     inquiry->test = (struct port_test){
         .flows = call->flows, .member = member.id, .context = inquiry, .done = tested};
     (void)ppn_text_copy(inquiry->name, sizeof(inquiry->name), member.name);
-    if (!node_profile_by_id(pool, &member.id, &inquiry->profile))
-        inquiry->profile = (struct ppn_profile){0};
+    inquiry->profile = address_profile(pool, &member.id);
 
     api_request_watch(call->request, &(struct api_watch){.context = inquiry, .gone = on_gone});
     return inquiry;
@@ -170,15 +172,40 @@ static void store(struct inquiry *inquiry)
         finish(inquiry, &failure);
 }
 
-/* Only an answer over UDP is authenticated. Any web server would pass the test of TCP port 443. */
+/* A machine cannot ping its own public address through a NAT. So it accepts one that it advertises,
+ * that an interface has, or that a trusted member sees its packets come from. */
+static bool is_own_address(const struct inquiry *inquiry)
+{
+    const struct node_flows *flows = inquiry->test.flows;
+    const struct ppn_endpoint *at = &inquiry->test.at;
+    bool own = address_is_named(&inquiry->profile, at);
+
+    struct node_member other;
+    for (uint32_t cursor = 0; !own && node_member_next(flows->pool, &cursor, &other);) {
+        const struct path_candidate *path = node_mesh_proven_path(flows->mesh, &other.id);
+        own = path != NULL && path->class < PATH_RELAY && node_shared_trusted(flows->pool, &other.id) && ppn_endpoint_equal(&path->observed, at);
+    }
+    return own;
+}
+
+/* Only the mesh port confirms an address. Any web server would pass the test of TCP port 443, and the
+ * relay's ports answer even if the given port is wrong. */
 static void on_new_tested(void *context)
 {
     struct inquiry *inquiry = context;
     struct ppn_failure failure;
-    if (inquiry->self || inquiry->force || (inquiry->test.open & ADDRESS_UDP) != 0) {
+    bool confirmed = inquiry->self ? is_own_address(inquiry) : address_has(inquiry->test.open, ADDRESS_MESH);
+
+    if (confirmed || inquiry->force) {
         store(inquiry);
     } else if (++inquiry->tried < inquiry->found_count) {
         test_at(inquiry, &inquiry->found[inquiry->tried]);
+    } else if (inquiry->self) {
+        (void)!ppn_fail(&failure, PPN_ERROR_UNREACHABLE,
+                        "%s cannot confirm that %.60s is its own address, so nothing was changed. "
+                        "Set it from a machine at another site, or check it and force the change",
+                        inquiry->name, inquiry->host.host);
+        finish(inquiry, &failure);
     } else {
         (void)!ppn_fail(&failure, PPN_ERROR_UNREACHABLE,
                         "%s does not answer at %.60s, so nothing was changed. Check the address, "
@@ -231,7 +258,7 @@ static void set(const struct node_call *call)
     const struct node_pool *pool = call->flows->pool;
     struct ppn_failure failure;
     struct node_host host;
-    if (change->address[0] == '\0') {
+    if (change->address[0] == '\0' && !change->local) {
         reset(call);
         return;
     }
@@ -249,10 +276,12 @@ static void set(const struct node_call *call)
                         ? inquiry->profile.candidates[0].endpoint.port
                         : PPN_PORT_PUBLIC;
     inquiry->host = host;
-    inquiry->force = change->force;
-    /* A machine that may not change settings can still use the address of another one. */
-    inquiry->shares =
-        !change->local && (inquiry->self || node_shared_trusted(pool, &pool->identity.id));
+
+    /* A machine that may not change settings can still use the address of another one. For its own
+     * address it skips the test, because the settings will refuse the change anyway. */
+    bool trusted = node_shared_trusted(pool, &pool->identity.id);
+    inquiry->shares = !change->local && (inquiry->self || trusted);
+    inquiry->force = change->force || (inquiry->self && !trusted);
 
     inquiry->resolving = true;
     enum ppn_error error = os_resolve(pool->worker, host.host, host.port, on_resolved, inquiry);

@@ -39,7 +39,7 @@ static void judge_member(const struct node_flows *flows, const struct ppn_node_i
     os_address_text(at.address, address);
     read_path(flows->mesh, id, &link);
 
-    if (profile.relay_port != 0 && at.port != 0) {
+    if (address_profile(flows->pool, id).relay_port != 0 && at.port != 0) {
         struct address_ports ports = address_ports_of(&profile, at.port);
         link.remote_relay = !node_mesh_on_link(flows->mesh, at.address);
         link.blocked = node_addresses_blocked(flows->addresses, id) & ports.used;

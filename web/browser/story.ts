@@ -322,6 +322,11 @@ async function publicAddress(page: Page): Promise<void> {
   await page.getByLabel("New address").fill("10.99.0.2");
   await confirm(page, "Change the address");
   await page.getByText("n2 has its new address").waitFor();
+
+  await button(page, "Public address").click();
+  await button(page, "Reset to the machine’s own setting").click();
+  await confirm(page, "Reset");
+  assert.match(await ppn("n1", "address", "n2", "--json"), /"assigned": ?false/);
 }
 
 async function rights(page: Page): Promise<void> {

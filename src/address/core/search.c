@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "address/core/search.h"
 
+#include "base/assert.h"
 #include "base/endpoint.h"
 
 static const struct ppn_endpoint none = {.port = 0};
@@ -39,28 +40,52 @@ struct ppn_endpoint address_public(const struct ppn_profile *profile)
     return first;
 }
 
-void address_search_clue(struct address_search *search, enum search_clue clue,
-                         const struct ppn_endpoint *endpoint)
+static bool contains(const struct ppn_endpoint *list, uint32_t count, const struct ppn_endpoint *endpoint)
 {
-    if (ppn_endpoint_equal(&search->clues[clue], endpoint))
-        return;
+    for (uint32_t i = 0; i < count; i++) {
+        if (ppn_endpoint_equal(&list[i], endpoint))
+            return true;
+    }
+    return false;
+}
 
-    search->clues[clue] = *endpoint;
-    search->turn = clue;
-    search->turn_at = (struct ppn_instant){0};
+/* Known endpoints keep their slots, because DNS servers shuffle their answers. */
+void address_search_clue(struct address_search *search, enum search_clue clue, const struct ppn_endpoint *endpoints, uint32_t count)
+{
+    const uint32_t first = (uint32_t)clue * SEARCH_RECORDS;
+    struct ppn_endpoint *slots = search->clues + first;
+    PPN_ASSERT(count <= SEARCH_RECORDS);
+
+    for (uint32_t slot = 0; slot < SEARCH_RECORDS; slot++) {
+        if (!contains(endpoints, count, &slots[slot]))
+            slots[slot] = none;
+    }
+
+    for (uint32_t i = 0, slot = 0, added = 0; i < count; i++) {
+        if (contains(slots, SEARCH_RECORDS, &endpoints[i]))
+            continue;
+        while (slots[slot].port != 0)
+            slot++;
+        slots[slot] = endpoints[i];
+
+        if (added++ == 0) {
+            search->turn = first + slot;
+            search->turn_at = (struct ppn_instant){0};
+        }
+    }
 }
 
 static struct ppn_endpoint take_turn(struct address_search *search,
                                      const struct ppn_profile *profile)
 {
-    for (uint32_t tried = 0; tried <= SEARCH_CLUES; tried++) {
+    for (uint32_t tried = 0; tried <= SEARCH_SLOTS; tried++) {
         uint32_t turn = search->turn;
-        search->turn = (turn + 1) % (SEARCH_CLUES + 1);
+        search->turn = (turn + 1) % (SEARCH_SLOTS + 1);
 
         /* A lead displaces only a public endpoint, so other profiles need no turn. */
-        if (turn == SEARCH_CLUES && address_public(profile).port != 0)
+        if (turn == SEARCH_SLOTS && address_public(profile).port != 0)
             return none;
-        if (turn < SEARCH_CLUES && search->clues[turn].port != 0 &&
+        if (turn < SEARCH_SLOTS && search->clues[turn].port != 0 &&
             !address_is_named(profile, &search->clues[turn]))
             return search->clues[turn];
     }
@@ -76,11 +101,8 @@ void address_search_step(struct address_search *search, struct ppn_instant now,
             search->lead = none;
 
         /* WireGuard may have found the endpoint first. Relaying still needs it as the lead. */
-        for (uint32_t clue = 0; contact->at.port != 0 && clue < SEARCH_CLUES; clue++) {
-            if (ppn_endpoint_equal(&search->clues[clue], &contact->at) &&
-                !address_is_named(profile, &contact->at))
-                search->lead = contact->at;
-        }
+        if (contact->at.port != 0 && contains(search->clues, SEARCH_SLOTS, &contact->at) && !address_is_named(profile, &contact->at))
+            search->lead = contact->at;
     } else if (ppn_due(search->turn_at, now)) {
         search->lead = take_turn(search, profile);
         search->turn_at = ppn_after(now, ppn_seconds(SEARCH_TURN_S));

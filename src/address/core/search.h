@@ -17,6 +17,8 @@
 
 enum { SEARCH_TURN_S = 12 }; /* enough to connect to a relay over TCP */
 
+enum { SEARCH_RECORDS = 8 }; /* addresses of one DNS name */
+
 enum search_clue {
     SEARCH_ASSIGNED, /* by `ppn address` */
     SEARCH_DNS,      /* from the name in its profile */
@@ -24,11 +26,13 @@ enum search_clue {
     SEARCH_CLUES
 };
 
+enum { SEARCH_SLOTS = SEARCH_CLUES * SEARCH_RECORDS };
+
 /* Zeroed at the start. An endpoint with port 0 is absent. */
 struct address_search {
-    struct ppn_endpoint clues[SEARCH_CLUES];
+    struct ppn_endpoint clues[SEARCH_SLOTS]; /* SEARCH_RECORDS for each clue */
     struct ppn_endpoint lead;
-    uint32_t turn; /* the next clue; SEARCH_CLUES stands for the profile alone */
+    uint32_t turn; /* the next slot; SEARCH_SLOTS stands for the profile alone */
     struct ppn_instant turn_at;
 };
 
@@ -37,9 +41,9 @@ struct search_contact {
     struct ppn_endpoint at; /* port 0: over TCP, or unknown */
 };
 
-/* A clue that has changed gets the next turn, without delay. */
+/* Replaces the endpoints of a clue. A new one gets the next turn, without delay. */
 void address_search_clue(struct address_search *search, enum search_clue clue,
-                         const struct ppn_endpoint *endpoint);
+                         const struct ppn_endpoint *endpoints, uint32_t count);
 /* Updates the lead. `profile` is all zero if the member never sent one. */
 void address_search_step(struct address_search *search, struct ppn_instant now,
                          const struct ppn_profile *profile, const struct search_contact *contact);

@@ -39,6 +39,9 @@ struct node_mesh {
     struct os_timer timer;
     struct os_net_watch *watch;
     struct node_paths *paths; /* NULL: plain, or no raw sockets */
+    /* No `advertise` setting. An assigned address does not count: it can be wrong or be reset, and
+     * the machine then still needs its keepalives and the TCP fallback. */
+    bool behind_nat;
     struct node_mesh_listener *listeners;
     struct node_networks networks;
     struct node_guests_problem guests;
@@ -100,6 +103,7 @@ static void open_paths(struct node_mesh *mesh)
 {
     const struct node_paths_config config = {.pool = mesh->pool,
                                              .networks = &mesh->networks,
+                                             .behind_nat = mesh->behind_nat,
                                              .context = mesh,
                                              .on_event = on_path,
                                              .on_answer = on_answer};
@@ -468,6 +472,7 @@ struct node_mesh *node_mesh_new(struct node_pool *pool, const struct node_mesh_h
         return NULL;
     mesh->pool = pool;
     mesh->hooks = *hooks;
+    mesh->behind_nat = pool->options.advertise_count == 0;
     os_timer_init(&mesh->timer, pool->loop, on_timer, mesh);
     return mesh;
 }
@@ -479,7 +484,7 @@ enum ppn_error node_mesh_start(struct node_mesh *mesh,
     const struct node_pool *pool = mesh->pool;
     struct wg_config config = {.self = *public_key,
                                .plain = pool->options.mesh == NODE_MESH_PLAIN,
-                               .behind_nat = pool->options.advertise_count == 0};
+                               .behind_nat = mesh->behind_nat};
     struct wg_device_config device = {
         .mode = (enum wg_mode)pool->options.mesh,
         .listen_port = pool->options.listen.port,

@@ -327,7 +327,8 @@ enum ppn_error node_paths_open(const struct node_paths_config *config, struct no
     const struct node_fallback_config fallback = {
         .context = paths, .ask = ask_relay, .changed = on_fallback};
     paths->fallback_nonce = os_random_u64();
-    if (pool->options.advertise_count == 0)
+    paths->behind_nat = config->behind_nat;
+    if (paths->behind_nat)
         paths->fallback = node_fallback_open(pool, &fallback);
     *out = paths;
     return PPN_OK;

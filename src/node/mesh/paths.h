@@ -18,6 +18,7 @@ struct node_paths;
 struct node_paths_config {
     const struct node_pool *pool;
     const struct node_networks *networks; /* the caller keeps them up to date */
+    bool behind_nat;                      /* it needs keepalives and the TCP fallback */
     void *context;
     /* Gets a WG_EVENT_PATH when a path to a member is proven or changes. */
     void (*on_event)(void *context, const struct wg_event *event);

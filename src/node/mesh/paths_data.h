@@ -44,6 +44,7 @@ struct member_path {
 struct node_paths {
     const struct node_pool *pool;
     const struct node_networks *networks;
+    bool behind_nat;
     void *context; /* of on_event */
     void (*on_event)(void *context, const struct wg_event *event);
     void (*on_answer)(void *context, const struct ppn_node_id *from, uint64_t nonce);

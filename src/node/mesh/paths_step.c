@@ -123,7 +123,7 @@ static void log_path(const struct node_paths *paths, struct member_path *member,
 static void tell(struct node_paths *paths, struct member_path *member, bool moves)
 {
     const struct path_candidate *candidate = path_current(&member->core);
-    bool was_proven = member->proven, behind_nat = paths->pool->options.advertise_count == 0;
+    bool was_proven = member->proven, behind_nat = paths->behind_nat;
     member->proven = candidate != NULL && candidate->proven;
     if (!member->proven) {
         if (path_state(&member->core) == PATH_UNANSWERED)

@@ -18,7 +18,7 @@ static struct ppn_instant now;
 
 static void clue(enum search_clue kind, uint8_t host)
 {
-    address_search_clue(&search, kind, &(struct ppn_endpoint)AT(host));
+    address_search_clue(&search, kind, &(struct ppn_endpoint)AT(host), 1);
 }
 
 /* Hosts are the last byte of an address, and 0 is none. */
@@ -49,6 +49,21 @@ Test(search, every_clue_and_the_profile_get_a_turn)
     clue(SEARCH_DNS, 8);
     cr_expect_eq(lead_after(1, 0), 0);
     cr_expect_eq(lead_after(SEARCH_TURN_S, 0), 7);
+}
+
+Test(search, every_record_of_a_name_gets_a_turn_however_they_are_ordered)
+{
+    const struct ppn_endpoint records[] = {AT(7), AT(1), AT(8), AT(7)};
+    address_search_clue(&search, SEARCH_DNS, records, 3);
+    cr_expect_eq(lead_after(1, 0), 7);
+
+    address_search_clue(&search, SEARCH_DNS, records + 1, 3);
+    cr_expect_eq(lead_after(1, 0), 7);
+    cr_expect_eq(lead_after(SEARCH_TURN_S, 0), 8);
+    cr_expect_eq(lead_after(SEARCH_TURN_S, 0), 0);
+
+    clue(SEARCH_DNS, 8);
+    cr_expect_eq(lead_after(SEARCH_TURN_S, 0), 8);
 }
 
 Test(search, a_lead_that_works_stays_until_it_is_advertised)

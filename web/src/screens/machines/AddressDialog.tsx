@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
 import { useGet } from "../../store/hooks";
 import { useMay } from "../../store/session";
@@ -17,6 +18,8 @@ interface PublicAddress {
   node: string;
   address: string;
   dns_name: string;
+  assigned: boolean;
+  shared?: boolean;
   reachable: boolean;
   blocked: string;
   ports: { purpose: string; protocol: string; first: number; last: number; open?: boolean }[];
@@ -61,18 +64,34 @@ function Ports({ test }: { test: PublicAddress }) {
   );
 }
 
+function ResetDialog({ node, onClose }: { node: string; onClose: () => void }) {
+  const reset = () => request("POST", path`/v1/nodes/${node}/address`, { address: "" });
+  return (
+    <FormDialog title={`Reset the address of ${node}`} action="Reset" danger onClose={onClose} onSubmit={reset}>
+      <p>{node} will use the address in its own settings. If that is out of date, other machines and devices will lose their connection.</p>
+    </FormDialog>
+  );
+}
+
 export function AddressDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const url = path`/v1/nodes/${node}/address`;
   const { data, error, reload } = useGet<PublicAddress>(url);
   const { form, set, bind } = useForm({ address: "", force: false });
+  const [resetting, setResetting] = useState(false);
   const address = form.address.trim();
   const may = useMay();
   const title = `Public address of ${node}`;
 
   const save = async () => {
-    await request("POST", url, { address, force: form.force });
-    toast(`${node} has its new address. If another site is still offline in a minute, enter the address there too.`);
+    const { shared } = await request<PublicAddress>("POST", url, { address, force: form.force });
+    toast(
+      shared
+        ? `${node} has its new address. If another site is still offline in a minute, enter the address there too.`
+        : "Only this machine uses the new address, because it may not change the pool’s settings. Enter it on one of your own machines too.",
+    );
   };
+
+  if (resetting) return <ResetDialog node={node} onClose={onClose} />;
 
   const result = (
     <>
@@ -100,6 +119,13 @@ export function AddressDialog({ node, onClose }: { node: string; onClose: () => 
   return (
     <FormDialog title={title} action="Change the address" disabled={address === ""} onClose={onClose} onSubmit={save}>
       {result}
+      {data?.assigned && (
+        <div>
+          <Button small onClick={() => setResetting(true)}>
+            Reset to the machine’s own setting
+          </Button>
+        </div>
+      )}
       <TextField
         label="New address"
         hint="An IP address or a DNS name. With a name, PPN follows later changes automatically."
