@@ -134,7 +134,8 @@ static void on_resolved(void *context, enum ppn_error error, const struct ppn_en
     struct node_addresses *addresses = member->addresses;
     addresses->lookups--;
     member->resolving = false;
-    member->look_up_at[member->resolving_clue] = ppn_after(os_now(addresses->flows->pool->loop), ppn_seconds(LOOK_UP_S));
+    member->look_up_at[member->resolving_clue] =
+        ppn_after(os_now(addresses->flows->pool->loop), ppn_seconds(LOOK_UP_S));
 
     _Static_assert((int)OS_RESOLVED_MAX <= (int)SEARCH_RECORDS, "every record is tried");
     if (error == PPN_OK)
@@ -142,7 +143,8 @@ static void on_resolved(void *context, enum ppn_error error, const struct ppn_en
     os_timer_after(&addresses->timer, ppn_ms(0));
 }
 
-static void look_up(struct tracked *member, const struct ppn_profile *profile, enum search_clue clue, const struct node_host *host)
+static void look_up(struct tracked *member, const struct ppn_profile *profile,
+                    enum search_clue clue, const struct node_host *host)
 {
     struct node_addresses *addresses = member->addresses;
     struct os_loop *loop = addresses->flows->pool->loop;
@@ -153,13 +155,16 @@ static void look_up(struct tracked *member, const struct ppn_profile *profile, e
     }
 
     uint32_t limit = LOOKUPS_MAX - (profile->relay_port != 0 ? 0 : LOOKUPS_FOR_RELAYS);
-    if (member->resolving || addresses->lookups >= limit || !ppn_due(member->look_up_at[clue], os_now(loop)))
+    if (member->resolving || addresses->lookups >= limit ||
+        !ppn_due(member->look_up_at[clue], os_now(loop)))
         return;
-    if (addresses->resolver == NULL && os_worker_open(loop, LOOKUPS_MAX, &addresses->resolver, NULL) != PPN_OK)
+    if (addresses->resolver == NULL &&
+        os_worker_open(loop, LOOKUPS_MAX, &addresses->resolver, NULL) != PPN_OK)
         return;
 
     member->resolving_clue = clue;
-    member->resolving = os_resolve(addresses->resolver, host->host, host->port, on_resolved, member) == PPN_OK;
+    member->resolving =
+        os_resolve(addresses->resolver, host->host, host->port, on_resolved, member) == PPN_OK;
     addresses->lookups += member->resolving;
 }
 
@@ -295,7 +300,8 @@ uint32_t node_addresses_blocked(const struct node_addresses *addresses,
 
     struct node_member other;
     for (uint32_t cursor = 0; blocked != 0 && node_member_next(flows->pool, &cursor, &other);) {
-        if (node_member_alive(flows->pool, &other.id) && node_shared_trusted(flows->pool, &other.id) &&
+        if (node_member_alive(flows->pool, &other.id) &&
+            node_shared_trusted(flows->pool, &other.id) &&
             address_report_read(profile_of(flows, &other.id).port_report, relay, &closed)) {
             judged = true;
             blocked &= closed;
@@ -312,7 +318,8 @@ static void update_list(struct node_addresses *addresses)
     struct node_member member;
     struct node_host host;
     for (uint32_t i = addresses->count; i-- > 0;) {
-        if (!addresses->list[i]->resolving && !node_member_by_id(flows->pool, &addresses->list[i]->id, &member))
+        if (!addresses->list[i]->resolving &&
+            !node_member_by_id(flows->pool, &addresses->list[i]->id, &member))
             forget(addresses, i);
     }
 

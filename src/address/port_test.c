@@ -66,13 +66,15 @@ static bool may_dial(const struct port_test *test)
 {
     const struct node_mesh *mesh = test->flows->mesh;
     const uint8_t *address = test->at.address;
-    if ((test->open & ADDRESS_UDP) != 0 || (os_address_is_public(address) && !node_mesh_on_link(mesh, address)))
+    if ((test->open & ADDRESS_UDP) != 0 ||
+        (os_address_is_public(address) && !node_mesh_on_link(mesh, address)))
         return true;
 
     /* An answer through the TCP fallback counts too. */
     const struct path_candidate *path = node_mesh_proven_path(mesh, &test->member);
     struct ppn_endpoint bridge;
-    return path != NULL && path->class == PATH_TCP && node_mesh_tcp_endpoint(mesh, &path->endpoint, &bridge) &&
+    return path != NULL && path->class == PATH_TCP &&
+           node_mesh_tcp_endpoint(mesh, &path->endpoint, &bridge) &&
            memcmp(bridge.address, address, sizeof(bridge.address)) == 0;
 }
 

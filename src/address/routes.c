@@ -183,7 +183,9 @@ static bool is_own_address(const struct inquiry *inquiry)
     struct node_member other;
     for (uint32_t cursor = 0; !own && node_member_next(flows->pool, &cursor, &other);) {
         const struct path_candidate *path = node_mesh_proven_path(flows->mesh, &other.id);
-        own = path != NULL && path->class < PATH_RELAY && node_shared_trusted(flows->pool, &other.id) && ppn_endpoint_equal(&path->observed, at);
+        own = path != NULL && path->class < PATH_RELAY &&
+              node_shared_trusted(flows->pool, &other.id) &&
+              ppn_endpoint_equal(&path->observed, at);
     }
     return own;
 }
@@ -194,7 +196,8 @@ static void on_new_tested(void *context)
 {
     struct inquiry *inquiry = context;
     struct ppn_failure failure;
-    bool confirmed = inquiry->self ? is_own_address(inquiry) : address_has(inquiry->test.open, ADDRESS_MESH);
+    bool confirmed =
+        inquiry->self ? is_own_address(inquiry) : address_has(inquiry->test.open, ADDRESS_MESH);
 
     if (confirmed || inquiry->force) {
         store(inquiry);

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "devices/vpn/relay.h"
+#include "devices/vpn/relay_choice.h"
 #include "devices/vpn/settings.h"
 #include "encryption/keys/keys.h"
 #include "failover/takeover.h"

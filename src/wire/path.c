@@ -136,7 +136,25 @@ static void endpoint(struct cursor *c, struct ppn_endpoint *endpoint)
     u16(c, &endpoint->port);
 }
 
-/* False: a kind that this version does not know. */
+static bool is_vpn_bind(const struct wire_path_packet *packet)
+{
+    return packet->kind == WIRE_PATH_BIND && packet->bind.node == WIRE_PATH_VPN_TAG;
+}
+
+static bool mac1_key(struct cursor *c, struct wire_path_packet *packet)
+{
+    _Static_assert(WIRE_PATH_HEADER_SIZE + sizeof(packet->bind) + WIRE_PATH_MAC_SIZE ==
+                       WIRE_PATH_SIZE_VPN,
+                   "the key fits");
+    if (packet->size < WIRE_PATH_SIZE_VPN)
+        return false;
+
+    for (size_t i = 0; i < sizeof(packet->bind.mac1_key); i++)
+        u8(c, &packet->bind.mac1_key[i]);
+    return true;
+}
+
+/* False: a kind that this version does not know, or a BIND for the VPN that is too short. */
 static bool fields(struct cursor *c, struct wire_path_packet *packet)
 {
     u64(c, &packet->sender);
@@ -154,7 +172,7 @@ static bool fields(struct cursor *c, struct wire_path_packet *packet)
     case WIRE_PATH_BIND:
     case WIRE_PATH_MAILBOX:
         u64(c, &packet->bind.node);
-        return true;
+        return !is_vpn_bind(packet) || mac1_key(c, packet);
     case WIRE_PATH_BOUND:
         u16(c, &packet->bound.port);
         u16(c, &packet->bound.lifetime_s);
@@ -176,7 +194,8 @@ enum ppn_error wire_path_encode(const struct wire_path_packet *packet,
     static const uint8_t zeros[64];
     PPN_ASSERT(packet->kind >= WIRE_PATH_PING && packet->kind <= WIRE_PATH_KIND_MAX);
     size_t largest = wire_path_is_request(packet->kind) ? WIRE_PATH_SIZE_MAX : WIRE_PATH_SIZE_MIN;
-    if (packet->size < WIRE_PATH_SIZE_MIN || packet->size > largest)
+    size_t smallest = is_vpn_bind(packet) ? WIRE_PATH_SIZE_VPN : WIRE_PATH_SIZE_MIN;
+    if (packet->size < smallest || packet->size > largest)
         return PPN_ERROR_INVALID;
     if (writer->overflow || writer->capacity - writer->size < packet->size)
         return PPN_ERROR_NO_SPACE;

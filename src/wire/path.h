@@ -27,6 +27,7 @@ enum {
     WIRE_PATH_MAC_SIZE = 16,
     WIRE_PATH_KEY_SIZE = 32,
     WIRE_PATH_SIZE_MIN = 80,  /* every kind fits; shorter packets are refused */
+    WIRE_PATH_SIZE_VPN = 92, /* except a BIND for the VPN, which needs this size */
     WIRE_PATH_SIZE_MAX = 8972 /* UDP payload for an MTU of 9000 */
 };
 
@@ -35,6 +36,9 @@ enum {
  * two members have the same tag is 2^-37. Their packets would then be confused, and the MAC check
  * would fail. */
 uint64_t wire_path_tag(const struct ppn_hash *network, const struct ppn_node_id *node);
+
+/* In a BIND: the sender wants to serve the VPN (wg/relay/relay_vpn.h). */
+#define WIRE_PATH_VPN_TAG UINT64_MAX
 
 struct wire_path_key {
     uint8_t bytes[WIRE_PATH_KEY_SIZE];
@@ -79,6 +83,7 @@ struct wire_path_packet {
         } pong;
         struct {
             uint64_t node; /* tag of the mailbox's owner */
+            uint8_t mac1_key[WIRE_PATH_KEY_SIZE]; /* only in a BIND for the VPN */
         } bind, mailbox;
         struct {
             uint16_t port;                /* the mailbox */

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: ISC
-#include "wg/relay/relay_vpn.h"
+#include <string.h>
+
 #include "base/assert.h"
 #include "fuzz.h"
+#include "wg/relay/mac1.h"
+#include "wg/relay/relay_vpn.h"
 
 enum { SERVER_PORT = 1, HEADER = 3 };
 
@@ -30,8 +33,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bool has_sent[UINT8_MAX + 1] = {[SERVER_PORT] = true};
 
     while (size > HEADER && data[1] > 0 && data[2] > 0 && data[2] <= size - HEADER) {
+        /* The fuzzer cannot guess a mac1, so half of all records get a valid one. */
+        uint8_t buffer[UINT8_MAX], *bytes = buffer + sizeof(buffer) - data[2];
+        memcpy(bytes, data + HEADER, data[2]);
+        if (data[2] >= WG_INITIATION_SIZE && bytes[WG_INITIATION_SIZE - 1] % 2 == 0)
+            wg_mac1_write((const uint8_t[WG_MAC1_KEY_SIZE]){0}, bytes);
+
         const struct relay_datagrams datagrams = {
-            .source.port = data[0], .segment = data[1], .bytes = ppn_slice(data + HEADER, data[2])};
+            .source.port = data[0], .segment = data[1], .bytes = ppn_slice(bytes, data[2])};
         struct relay_route route;
         size_t used;
 

@@ -40,7 +40,8 @@ struct ppn_endpoint address_public(const struct ppn_profile *profile)
     return first;
 }
 
-static bool contains(const struct ppn_endpoint *list, uint32_t count, const struct ppn_endpoint *endpoint)
+static bool contains(const struct ppn_endpoint *list, uint32_t count,
+                     const struct ppn_endpoint *endpoint)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (ppn_endpoint_equal(&list[i], endpoint))
@@ -50,7 +51,8 @@ static bool contains(const struct ppn_endpoint *list, uint32_t count, const stru
 }
 
 /* Known endpoints keep their slots, because DNS servers shuffle their answers. */
-void address_search_clue(struct address_search *search, enum search_clue clue, const struct ppn_endpoint *endpoints, uint32_t count)
+void address_search_clue(struct address_search *search, enum search_clue clue,
+                         const struct ppn_endpoint *endpoints, uint32_t count)
 {
     const uint32_t first = (uint32_t)clue * SEARCH_RECORDS;
     struct ppn_endpoint *slots = search->clues + first;
@@ -101,7 +103,8 @@ void address_search_step(struct address_search *search, struct ppn_instant now,
             search->lead = none;
 
         /* WireGuard may have found the endpoint first. Relaying still needs it as the lead. */
-        if (contact->at.port != 0 && contains(search->clues, SEARCH_SLOTS, &contact->at) && !address_is_named(profile, &contact->at))
+        if (contact->at.port != 0 && contains(search->clues, SEARCH_SLOTS, &contact->at) &&
+            !address_is_named(profile, &contact->at))
             search->lead = contact->at;
     } else if (ppn_due(search->turn_at, now)) {
         search->lead = take_turn(search, profile);

@@ -8,7 +8,7 @@
 
 #include "base/endpoint.h"
 #include "base/step.h"
-#include "devices/vpn/relay.h"
+#include "devices/vpn/relay_choice.h"
 #include "devices/vpn/settings.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
@@ -118,7 +118,7 @@ static void find_relay(const struct node_pool *pool, struct vpn_config *config)
     struct node_member member;
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
         if (node_member_may_hear(pool, &member.id) &&
-            vpn_relay_choose(pool, &member.id, config) == NULL)
+            vpn_relay_choose(pool, &member.id, config, NULL) == PPN_OK)
             return;
     }
 }
@@ -139,11 +139,9 @@ static enum ppn_error take_relay(const struct node_pool *pool, const struct aske
         return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
                              "there is no machine named %s; see {next}", asked->relay);
 
-    const char *obstacle = vpn_relay_choose(pool, &relay.id, config);
-    if (obstacle != NULL)
-        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_NODES),
-                             "%s cannot relay the VPN, because %s; see {next}", relay.name,
-                             obstacle);
+    if (vpn_relay_choose(pool, &relay.id, config, failure) != PPN_OK)
+        return ppn_fail_with(failure, failure->code, failure->advice,
+                             "%s cannot relay the VPN, because %s", relay.name, failure->text);
 
     if (named.host[0] != '\0')
         memcpy(config->relay.host, named.host, sizeof(named.host));

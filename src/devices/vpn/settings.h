@@ -22,7 +22,7 @@ struct node_pool;
 
 enum { VPN_PORT = PPN_PORT_PUBLIC - 1, VPN_ROUTER_TEXT = 96 };
 
-/* The relay that carries the VPN (devices/vpn/relay.h). */
+/* The relay that carries the VPN (devices/vpn/relay_choice.h). */
 struct vpn_relay {
     struct ppn_node_id node; /* zero: none */
     /* Its endpoint when it was chosen. Port 0: it serves existing devices, but new ones use `host`

@@ -11,8 +11,8 @@
 #include "base/log.h"
 #include "devices/vpn/last_seen.h"
 #include "devices/vpn/link.h"
-#include "devices/vpn/relay_bind.h"
 #include "devices/vpn/rules.h"
+#include "devices/vpn/server_bind.h"
 #include "devices/vpn/settings.h"
 #include "node/membership/join_client.h"
 #include "node/mesh/mesh.h"
@@ -244,9 +244,9 @@ static bool keep_bind(struct node_vpn *vpn, const struct vpn_config *config)
     struct ppn_failure failure;
     bool wanted = config != NULL && vpn_relay_should_bind(pool, config);
 
-    if (!wanted || vpn_relay_locate(pool, &config->relay.node, &relay) != NULL) {
+    if (!wanted || vpn_relay_locate(pool, &config->relay.node, &relay, NULL) != PPN_OK) {
         vpn_bind_stop(&vpn->bind);
-    } else if (vpn_bind_keep(&vpn->bind, &relay, &failure) != PPN_OK) {
+    } else if (vpn_bind_keep(&vpn->bind, &relay, config, &failure) != PPN_OK) {
         set_problem(vpn, failure.text);
         vpn->tc_text[0] = '\0'; /* the retry clears the problem by running tc */
     }
@@ -255,7 +255,7 @@ static bool keep_bind(struct node_vpn *vpn, const struct vpn_config *config)
 
 struct node_vpn_relay_state node_vpn_relay_state(const struct node_vpn *vpn)
 {
-    struct node_vpn_relay_state state = {.failure = NULL};
+    struct node_vpn_relay_state state = {.failure.code = PPN_OK};
     struct vpn_relay_endpoints relay;
     struct vpn_config config;
     if (vpn == NULL || !vpn_config_read(vpn->flows, &config))
@@ -266,14 +266,15 @@ struct node_vpn_relay_state node_vpn_relay_state(const struct node_vpn *vpn)
     if (ppn_node_id_is_zero(&config.relay.node))
         return state;
 
-    state.failure = vpn_relay_locate(pool, &config.relay.node, &relay);
+    bool located = vpn_relay_locate(pool, &config.relay.node, &relay, &state.failure) == PPN_OK;
     state.relay = relay.node;
-    if (state.failure == NULL && !ppn_node_id_equal(&relay.node, &pool->identity.id) &&
+    if (located && !ppn_node_id_equal(&relay.node, &pool->identity.id) &&
         !node_member_may_hear(pool, &relay.node))
-        state.failure = "it is offline";
-    if (state.failure == NULL && vpn_bind_is_unanswered(&vpn->bind))
-        state.failure =
-            "it does not answer over UDP, so a firewall may be blocking its relay ports";
+        state.failure = PPN_FAILURE(PPN_ERROR_UNREACHABLE, "it is offline");
+    else if (located && vpn_bind_is_unanswered(&vpn->bind))
+        state.failure = PPN_FAILURE(
+            PPN_ERROR_UNREACHABLE,
+            "it does not answer over UDP, so a firewall may be blocking its relay ports");
 
     if (vpn_device_count(pool) > 0 && vpn_relay_has_moved(vpn->flows, &config))
         vpn_endpoint_text(pool, &config, state.moved_to);
@@ -426,7 +427,7 @@ struct node_vpn *node_vpn_open(const struct node_flows *flows, os_fn *moved, voi
     os_closure_init(&vpn->update, update, vpn);
     os_timer_init(&vpn->retry, flows->pool->loop, changed, vpn);
     os_timer_init(&vpn->poll_devices, flows->pool->loop, poll_devices, vpn);
-    vpn_bind_init(&vpn->bind, flows->pool);
+    vpn_bind_init(&vpn->bind, flows);
     return vpn;
 }
 

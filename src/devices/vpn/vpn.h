@@ -12,7 +12,7 @@
  *   candidate -> server      a device has reached it, so it names itself in the setting
  *   any       -> standby     the setting names another member, which is alive in this network
  *
- * Devices can also come through a relay (relay.h). The server binds there, and so do the candidates
+ * Devices can also come through a relay (relay_choice.h). The server binds there, and so do the candidates
  * while it is not alive. The relay grants one bind at a time, as ARP does for the address. If no
  * member in the office is alive, the trusted members in other networks are candidates too.
  *
@@ -36,7 +36,7 @@
  *   a member runs 0.3.0                it knows no such device. The server masquerades the devices
  *                                      that are no person's, so only those reach its VMs */
 
-#include "devices/vpn/relay.h"
+#include "devices/vpn/relay_choice.h"
 #include "os/os_loop.h"
 
 struct node_flows;
@@ -57,7 +57,7 @@ const char *node_vpn_problem(const struct node_vpn *vpn);
 
 struct node_vpn_relay_state {
     struct ppn_node_id relay;
-    const char *failure;              /* why devices cannot connect through it, or NULL */
+    struct ppn_failure failure;       /* why devices cannot connect through it, or PPN_OK */
     char moved_to[VPN_ENDPOINT_TEXT]; /* the endpoint that devices must be given, or "" */
 };
 struct node_vpn_relay_state node_vpn_relay_state(const struct node_vpn *vpn);

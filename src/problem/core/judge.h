@@ -205,6 +205,7 @@ struct problem_host {
     const char *filter, *page, *https, *vpn, *domains; /* why each of these fails, or NULL */
     struct problem_subject vpn_relay;
     const char *vpn_relay_failure, *vpn_relay_moved_to; /* each may be NULL */
+    struct ppn_step vpn_relay_step;                     /* that the failure names */
     const char *full_folder;
     bool mesh_plain, udp_blocked, clear_swap, no_helper, lab;
     bool lacks_smartctl, disks_good;

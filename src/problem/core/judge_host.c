@@ -76,7 +76,8 @@ void problem_judge_host(struct problem_list *list, const struct problem_host *ho
     const struct problem_subject *self = &host->subject;
     judge_services(list, host);
     if (host->vpn_relay_failure != NULL)
-        PROBLEM_ADD(list, NO_VPN_RELAY, &host->vpn_relay, host->vpn_relay_failure);
+        PROBLEM_ADD(list, NO_VPN_RELAY, &host->vpn_relay, host->vpn_relay_failure)->advice.other =
+            host->vpn_relay_step;
     if (host->vpn_relay_moved_to != NULL)
         PROBLEM_ADD(list, VPN_RELAY_MOVED, &host->vpn_relay, host->vpn_relay_moved_to);
     if (host->kvm != NULL)

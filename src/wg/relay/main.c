@@ -26,6 +26,8 @@
 
 enum { EXIT_USAGE = 2, STATS_MS = 1000, USE_MAX = 512, FILES_WANTED = 2048 };
 
+_Static_assert(RELAY_VPN_TAG == WIRE_PATH_VPN_TAG, "the core gets the tag as it was sent");
+
 struct shell {
     struct os_loop *loop;
     struct os_batch *batch;
@@ -82,6 +84,7 @@ static void answer(struct shell *shell, const struct os_batch_packet *packet,
         reply.bound.lifetime_s = RELAY_LIFETIME_S;
         reply.bound.observed = packet->from;
         break;
+    case RELAY_VPN_REFUSED: /* sent as "no mailbox" */
     case RELAY_MAILBOX_IS:
         reply.kind = WIRE_PATH_MAILBOX_IS;
         reply.mailbox_is.port = port;
@@ -148,6 +151,7 @@ static void path_packet(struct shell *shell, const struct os_batch_packet *packe
     event.request.mailbox = packet->socket == 0 ? RELAY_NONE : packet->socket - 1;
     event.request.counter = read.counter;
     event.request.node = read.kind == WIRE_PATH_PING ? 0 : read.bind.node;
+    memcpy(event.request.mac1_key, read.bind.mac1_key, sizeof(event.request.mac1_key));
     event.request.source = packet->from;
     memcpy(event.request.own, packet->own.address, sizeof(event.request.own));
     enum ppn_error error = relay_step(shell->core, os_now(shell->loop), &event, &said);

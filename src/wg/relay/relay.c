@@ -242,7 +242,7 @@ static void answer_question(struct relay *relay, struct ppn_instant now,
     if (request->kind == RELAY_PING) {
         answer->kind = RELAY_PONG;
     } else if (for_vpn) {
-        answer->kind = relay_vpn_bind(relay, now, request) ? RELAY_BOUND : RELAY_MAILBOX_IS;
+        answer->kind = relay_vpn_bind(relay, now, request) ? RELAY_BOUND : RELAY_VPN_REFUSED;
     } else if (request->kind == RELAY_BIND) {
         answer_bind(relay, now, request, answer);
     } else {
@@ -338,15 +338,14 @@ enum relay_verdict relay_forward(struct relay *relay, struct ppn_instant now, ui
 {
     PPN_ASSERT(mailbox < relay->config.mailbox_count && packets > 0);
     enum relay_verdict verdict = judge(relay, now, mailbox, source, packets, bytes, route);
-    relay_drop(relay, verdict, packets, bytes);
+    relay_tally(relay, verdict, packets, bytes);
     return verdict;
 }
 
 void relay_drop(struct relay *relay, enum relay_verdict why, uint32_t packets, uint64_t bytes)
 {
     PPN_ASSERT(why < RELAY_VERDICTS);
-    relay->count[why].packets += packets;
-    relay->count[why].bytes += bytes;
+    relay_tally(relay, why, packets, bytes);
 }
 
 /* ---- for the shell and for people ---- */

@@ -71,6 +71,7 @@ struct relay_request {
     uint64_t node;              /* BIND, MAILBOX: tag */
     struct ppn_endpoint source; /* where it came from */
     uint8_t own[16];            /* the relay's address that it was sent to; zeros: unknown */
+    uint8_t mac1_key[RELAY_KEY_SIZE]; /* BIND for the VPN */
 };
 
 enum relay_answer_kind {
@@ -78,7 +79,8 @@ enum relay_answer_kind {
     RELAY_PONG,
     RELAY_BOUND,
     RELAY_MAILBOX_IS, /* mailbox RELAY_NONE: none is free */
-    RELAY_STALE
+    RELAY_STALE,
+    RELAY_VPN_REFUSED /* the member is not trusted, or another one serves the VPN */
 };
 
 struct relay_answer {
@@ -113,7 +115,7 @@ enum relay_verdict {
     RELAY_DROP_PEER,    /* the receiver is not bound to the sender */
     RELAY_DROP_RATE,    /* above the member's rate */
     RELAY_DROP_SEND,    /* the system refused it; counted by relay_drop */
-    RELAY_DROP_FORGED,  /* a path packet without a member's key; counted by relay_drop */
+    RELAY_DROP_FORGED,  /* a path packet without a member's key, or a wrong mac1 */
     RELAY_DROP_STALE,   /* a request with an old counter */
     RELAY_VERDICTS
 };

@@ -200,6 +200,7 @@ bool relay_vpn_bind(struct relay *relay, struct ppn_instant now,
 
     vpn->server = request->member;
     vpn->renewed = now;
+    memcpy(vpn->mac1_key, request->mac1_key, sizeof(vpn->mac1_key));
     vpn->route.to = request->source;
     memcpy(vpn->route.own, request->own, sizeof(vpn->route.own));
     return true;

@@ -45,8 +45,15 @@ struct relay_bind {
 };
 
 /* Each state has a set-associative table. ANSWERED is keyed by the server's index, and the others by
- * the device's. A confirmed session stays in ANSWERED too, for the packets of its device. */
-enum relay_session_state { RELAY_PENDING, RELAY_ANSWERED, RELAY_CONFIRMED, RELAY_SESSION_STATES };
+ * the device's. A confirmed session stays in ANSWERED too, for the packets of its device.
+ * KNOWN has one entry for each endpoint with a confirmed session, keyed by the endpoint's hash. */
+enum relay_session_state {
+    RELAY_PENDING,
+    RELAY_ANSWERED,
+    RELAY_CONFIRMED,
+    RELAY_KNOWN,
+    RELAY_SESSION_STATES
+};
 enum { RELAY_SESSION_SETS = 256, RELAY_SESSION_WAYS = 8 };
 
 struct relay_session {
@@ -55,12 +62,14 @@ struct relay_session {
     struct ppn_endpoint device;
     uint8_t own[16];
     bool confirmed;
+    struct ppn_instant drained; /* KNOWN: the endpoint's own leaky bucket */
 };
 
 struct relay_vpn {
     uint32_t server;          /* slot, or RELAY_NONE */
     struct relay_route route; /* to the server */
     struct ppn_instant renewed;
+    uint8_t mac1_key[RELAY_KEY_SIZE];
     struct ppn_instant drained[RELAY_VPN_SOURCES]; /* when each leaky bucket is empty */
     struct relay_session sessions[RELAY_SESSION_STATES][RELAY_SESSION_SETS][RELAY_SESSION_WAYS];
 };
@@ -92,6 +101,13 @@ static inline uint64_t relay_mix(uint64_t value)
     value = (value ^ value >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     value = (value ^ value >> 27) * UINT64_C(0x94d049bb133111eb);
     return value ^ value >> 31;
+}
+
+static inline void relay_tally(struct relay *relay, enum relay_verdict verdict, uint32_t packets,
+                               uint64_t bytes)
+{
+    relay->count[verdict].packets += packets;
+    relay->count[verdict].bytes += bytes;
 }
 
 /* relay.c */

@@ -6,12 +6,13 @@
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/hash.h"
+#include "wg/relay/mac1.h"
 #include "wg/relay/relay_internal.h"
 
 /* ---- WireGuard's messages ---- */
 
 enum message_type { MALFORMED, INITIATION, RESPONSE, COOKIE, DATA };
-enum { INITIATION_SIZE = 148, RESPONSE_SIZE = 92, COOKIE_SIZE = 64, DATA_SIZE_MIN = 32 };
+enum { RESPONSE_SIZE = 92, COOKIE_SIZE = 64, DATA_SIZE_MIN = 32 };
 
 struct message {
     enum message_type type;
@@ -26,7 +27,7 @@ static struct message read_message(const uint8_t *bytes, size_t size)
     uint32_t index = ppn_read_u32(bytes + 4);
     if (bytes[0] == DATA)
         return (struct message){DATA, .receiver = index};
-    if (bytes[0] == INITIATION && size == INITIATION_SIZE)
+    if (bytes[0] == INITIATION && size == WG_INITIATION_SIZE)
         return (struct message){INITIATION, .sender = index};
     if (bytes[0] == RESPONSE && size == RESPONSE_SIZE)
         return (struct message){RESPONSE, .sender = index, .receiver = ppn_read_u32(bytes + 8)};
@@ -97,14 +98,46 @@ static bool insert(struct relay *relay, struct ppn_instant now, enum relay_sessi
     return true;
 }
 
-/* A leaky bucket for each IPv4 address or IPv6 /48. */
+/* ---- limits on initiations ---- */
+
+static uint32_t hash_endpoint(const struct relay *relay, const struct ppn_endpoint *endpoint)
+{
+    return (uint32_t)ppn_hash64((struct ppn_hash_key){relay->seed, endpoint->port},
+                                ppn_slice(endpoint->address, sizeof(endpoint->address)));
+}
+
+static void remember_endpoint(struct relay *relay, struct ppn_instant now,
+                              const struct relay_session *confirmed)
+{
+    uint32_t hash = hash_endpoint(relay, &confirmed->device);
+    struct relay_session *known = find(relay, now, RELAY_KNOWN, hash);
+
+    if (known == NULL)
+        (void)insert(relay, now, RELAY_KNOWN, hash, confirmed);
+    else if (ppn_before(known->expires, confirmed->expires))
+        known->expires = confirmed->expires;
+}
+
+/* A connected device has its own leaky bucket, so that it can renew its session during a flood. Other
+ * sources share the rest, by IPv4 address or IPv6 /48. */
+static struct ppn_instant *bucket_of(struct relay *relay, struct ppn_instant now,
+                                     const struct ppn_endpoint *source)
+{
+    struct relay_session *known = find(relay, now, RELAY_KNOWN, hash_endpoint(relay, source));
+    if (known != NULL && ppn_endpoint_equal(&known->device, source))
+        return &known->drained;
+
+    uint64_t hash =
+        ppn_hash64((struct ppn_hash_key){relay->seed, 0},
+                   ppn_slice(source->address, ppn_address_is_ipv4(source->address) ? 16 : 6));
+    return &relay->vpn.drained[hash % RELAY_VPN_SOURCES];
+}
+
 static bool may_initiate(struct relay *relay, struct ppn_instant now,
-                         const uint8_t address[static 16])
+                         const struct ppn_endpoint *source)
 {
     const int64_t cost_ms = 1000 / RELAY_VPN_INITIATIONS_S;
-    uint64_t hash = ppn_hash64((struct ppn_hash_key){relay->seed, 0},
-                               ppn_slice(address, ppn_address_is_ipv4(address) ? 16 : 6));
-    struct ppn_instant *drained = &relay->vpn.drained[hash % RELAY_VPN_SOURCES];
+    struct ppn_instant *drained = bucket_of(relay, now, source);
 
     if (ppn_before(*drained, now))
         *drained = now;
@@ -128,7 +161,9 @@ static enum relay_verdict from_device(struct relay *relay, struct ppn_instant no
                                             ppn_after(now, ppn_seconds(RELAY_VPN_PENDING_S))};
         memcpy(pending.own, datagrams->own, sizeof(pending.own));
 
-        if (!may_initiate(relay, now, datagrams->source.address))
+        if (!wg_mac1_is_valid(relay->vpn.mac1_key, datagrams->bytes.data))
+            return RELAY_DROP_FORGED;
+        if (!may_initiate(relay, now, &datagrams->source))
             return RELAY_DROP_RATE;
         return insert(relay, now, RELAY_PENDING, message->sender, &pending) ? RELAY_FORWARD
                                                                             : RELAY_DROP_STALE;
@@ -139,8 +174,10 @@ static enum relay_verdict from_device(struct relay *relay, struct ppn_instant no
     if (session == NULL || !ppn_endpoint_equal(&session->device, &datagrams->source))
         return RELAY_DROP_UNBOUND;
 
-    if (!session->confirmed)
+    if (!session->confirmed) {
         session->confirmed = insert(relay, now, RELAY_CONFIRMED, session->device_index, session);
+        remember_endpoint(relay, now, session);
+    }
     return RELAY_FORWARD;
 }
 
@@ -190,6 +227,6 @@ enum relay_verdict relay_vpn_forward(struct relay *relay, struct ppn_instant now
         !relay_charge(relay, relay->vpn.server, now, packets, *size))
         verdict = RELAY_DROP_RATE;
 
-    relay_drop(relay, verdict, packets, *size);
+    relay_tally(relay, verdict, packets, *size);
     return verdict;
 }

@@ -8,7 +8,7 @@
  * it renews the bind. Devices cannot bind, so the relay follows WireGuard's handshake instead, in
  * which each side picks a random index that the other side puts in its packets:
  *
- *   none      -> pending    an initiation arrives from any address, and goes to the server
+ *   none      -> pending    an initiation with a valid mac1 arrives, and goes to the server
  *   pending   -> none       the server sends a cookie, or does not answer
  *   pending   -> answered   the server responds, which it does only to a device that it knows
  *   answered  -> confirmed  data with the server's index arrives from the same address
@@ -26,7 +26,8 @@
  *   its router changes its address  the next bind corrects the address, and sessions continue
  *   a device changes its address    its data is dropped, so it starts a new handshake after 15 s
  *   the relay restarts              the same
- *   initiations flood the relay     each source is limited, and sessions continue */
+ *   strangers send initiations      their mac1 is wrong, so they use up no limit
+ *   valid initiations flood it      each source is limited, and connected devices stay connected */
 
 #include "base/slice.h"
 #include "wg/relay/relay.h"

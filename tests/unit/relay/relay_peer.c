@@ -36,6 +36,7 @@
 #include <unistd.h>
 
 #include "relay_peer.h"
+#include "wg/relay/mac1.h"
 #include "wg/relay/relay_vpn.h"
 #include "wire/path.h"
 
@@ -97,7 +98,7 @@ static size_t request(uint8_t *bytes, size_t capacity, enum wire_path_kind kind,
     struct ppn_writer writer = ppn_writer(bytes, capacity);
     packet.counter = counter;
     packet.nonce = counter;
-    packet.size = WIRE_PATH_SIZE_MIN;
+    packet.size = node == RELAY_VPN_TAG ? WIRE_PATH_SIZE_VPN : WIRE_PATH_SIZE_MIN;
     packet.bind.node = node;
     if (wire_path_encode(&packet, key, &writer) != PPN_OK)
         die("encode");
@@ -227,7 +228,7 @@ static void play(int fd, const struct sockaddr_in6 *to, uint64_t me, uint64_t pe
         if (elapsed >= options.seconds * 1000000)
             break;
         if (!options.plain && start + elapsed - bound_at > BIND_EVERY_MS * 1000) {
-            uint8_t packet[WIRE_PATH_SIZE_MIN];
+            uint8_t packet[WIRE_PATH_SIZE_VPN];
             size_t size =
                 request(packet, sizeof(packet), WIRE_PATH_BIND, me, peer, fresh_counter(), &key);
             sendto(fd, packet, size, MSG_DONTWAIT, (const struct sockaddr *)to, sizeof(*to));
@@ -269,7 +270,8 @@ static int client(char **argv)
 
 static void send_message(int fd, uint8_t type, size_t size)
 {
-    uint8_t message[148] = {type};
+    uint8_t message[WG_INITIATION_SIZE] = {type};
+    wg_mac1_write((const uint8_t[WG_MAC1_KEY_SIZE]){0}, message);
     if (send(fd, message, size, 0) < 0)
         die("send");
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/random.h"
+#include "wg/relay/mac1.h"
 #include "wg/relay/relay_vpn.h"
 
 /* Each party is one number: the last byte of its address, and for members also their tag. */
@@ -13,6 +14,7 @@ static const uint16_t sizes[] = {40, 148, 92, 64, 200};
 static struct relay *relay;
 static struct ppn_instant now;
 static uint64_t counter;
+static const uint8_t mac1_key[WG_MAC1_KEY_SIZE] = {1}, wrong_key[WG_MAC1_KEY_SIZE];
 
 static struct ppn_endpoint address_of(int party)
 {
@@ -44,6 +46,7 @@ static bool binds(int member, int from)
                                             .node = RELAY_VPN_TAG,
                                             .source = address_of(from)}};
     struct relay_answer answer;
+    memcpy(event.request.mac1_key, mac1_key, sizeof(mac1_key));
     cr_assert(relay_step(relay, now, &event, &answer) == PPN_OK);
     return answer.kind == RELAY_BOUND;
 }
@@ -58,6 +61,8 @@ static int sends(int from, int type, uint32_t first_index, uint32_t second_index
     size_t size;
     memcpy(bytes + 4, &first_index, 4);
     memcpy(bytes + 8, &second_index, 4);
+    if (type == INITIATION)
+        wg_mac1_write(mac1_key, bytes);
 
     return relay_vpn_forward(relay, now, &datagrams, &size, &route) == RELAY_FORWARD
                ? route.to.address[15]
@@ -161,6 +166,59 @@ Test(relay_vpn, initiations_and_data_are_limited_separately)
     for (passed = 0; passed < 10000 && sends(OFFICE, DATA, 10, 0) == PHONE;)
         passed++;
     cr_assert_eq(passed, RELAY_BURST_MIN / sizes[DATA] - 4);
+}
+
+static int flood_from_many_addresses(const uint8_t *key)
+{
+    int passed = 0;
+    for (uint32_t i = 0; i < 3000; i++) {
+        uint8_t bytes[WG_INITIATION_SIZE] = {INITIATION, [5] = 1, (uint8_t)i, (uint8_t)(i >> 8)};
+        struct relay_datagrams datagrams = {
+            address_of((int)(i % 16)), {0}, ppn_slice(bytes, sizeof(bytes)), sizeof(bytes)};
+        struct relay_route route;
+        size_t size;
+
+        wg_mac1_write(key, bytes);
+        datagrams.source.port++; /* the phone's own address is among them, but not its port */
+        passed += relay_vpn_forward(relay, now, &datagrams, &size, &route) == RELAY_FORWARD;
+    }
+    return passed;
+}
+
+Test(relay_vpn, mac1_matches_another_implementation)
+{
+    /* Computed with Python's hashlib, for this public key and the index 10. */
+    static const uint8_t public_key[32] = {9};
+    static const uint8_t valid[] = {0xd9, 0xfb, 0xa1, 0x1c, 0xb2, 0x47, 0xa2, 0x0d,
+                                    0xc5, 0x94, 0x01, 0xd8, 0x4c, 0xcc, 0x84, 0xc4};
+    uint8_t key[WG_MAC1_KEY_SIZE], bytes[WG_INITIATION_SIZE] = {INITIATION, [4] = 10};
+    wg_mac1_key(public_key, key);
+    memcpy(bytes + 116, valid, sizeof(valid));
+
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] ^= 0x80;
+        cr_assert_eq(wg_mac1_is_valid(key, bytes), i >= 132, "only mac2 may change");
+        bytes[i] ^= 0x80;
+    }
+}
+
+Test(relay_vpn, strangers_cannot_keep_a_device_from_connecting)
+{
+    cr_assert_eq(flood_from_many_addresses(wrong_key), 0);
+    connects(PHONE, 10, OFFICE);
+}
+
+Test(relay_vpn, a_connected_device_renews_its_session_during_a_flood)
+{
+    connects(PHONE, 10, OFFICE);
+
+    for (uint32_t index = 20; index < 50; index += 10) {
+        wait_s(120);
+        cr_assert(binds(OFFICE, OFFICE));
+        cr_assert_gt(flood_from_many_addresses(mac1_key), 0);
+        cr_assert_eq(sends(TABLET, INITIATION, 1, 0), NOBODY);
+        connects(PHONE, index, OFFICE);
+    }
 }
 
 Test(relay_vpn, all_devices_renew_their_sessions_for_hours_behind_one_router)

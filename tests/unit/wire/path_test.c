@@ -101,6 +101,26 @@ Test(wire_path, every_kind_comes_back_as_it_went)
     }
 }
 
+Test(wire_path, a_bind_for_the_vpn_needs_space_for_its_key)
+{
+    const struct wire_path_key key = {{4}};
+    uint8_t bytes[WIRE_PATH_SIZE_VPN];
+    struct wire_path_packet packet = sample(WIRE_PATH_BIND), read;
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    packet.bind.node = WIRE_PATH_VPN_TAG;
+    memset(packet.bind.mac1_key, 7, WIRE_PATH_KEY_SIZE);
+    cr_assert_eq(wire_path_encode(&packet, &key, &writer), PPN_ERROR_INVALID);
+
+    packet.size = WIRE_PATH_SIZE_VPN;
+    cr_assert_eq(wire_path_encode(&packet, &key, &writer), PPN_OK);
+    cr_assert_eq(wire_path_decode(ppn_written(&writer), &key, &read), PPN_OK);
+    cr_assert_arr_eq(read.bind.mac1_key, packet.bind.mac1_key, WIRE_PATH_KEY_SIZE);
+
+    const size_t end = WIRE_PATH_SIZE_MIN - WIRE_PATH_MAC_SIZE;
+    crypto_generichash(bytes + end, WIRE_PATH_MAC_SIZE, bytes, end, key.bytes, sizeof(key.bytes));
+    cr_assert_eq(wire_path_decode(ppn_slice(bytes, WIRE_PATH_SIZE_MIN), &key, &read), PPN_ERROR_INVALID);
+}
+
 Test(wire_path, every_flipped_bit_and_every_cut_is_refused)
 {
     struct wire_path_key key = {{4}};

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: ISC
-#include "devices/vpn/relay_bind.h"
+#include "devices/vpn/server_bind.h"
 
 #include <sodium.h>
+#include <string.h>
 
+#include "address/addresses.h"
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "node/mesh/relay.h"
@@ -10,27 +12,43 @@
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "os/os_raw_udp.h"
+#include "wg/device.h"
+#include "wg/relay/mac1.h"
 #include "wg/relay/relay_vpn.h"
 
 enum { TRIES_PER_ENDPOINT = 2, UNANSWERED_MAX = 10 };
 
+/* The mesh may have found the relay at an address that its profile does not have yet. */
+static void follow_address(struct vpn_bind *bind)
+{
+    struct ppn_endpoint current = node_addresses_current(bind->flows->addresses, &bind->relay.node);
+    if (current.port == 0)
+        return;
+
+    current.port = bind->relay.list[0].port;
+    if (!vpn_bind_is_relay(bind, &current))
+        bind->relay.list[0] = current;
+}
+
 static void renew(void *context)
 {
     struct vpn_bind *bind = context;
-    const struct node_pool *pool = bind->pool;
-    uint8_t bytes[WIRE_PATH_SIZE_MIN];
+    const struct node_pool *pool = bind->flows->pool;
+    uint8_t bytes[WIRE_PATH_SIZE_VPN];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    const struct wire_path_packet request = {
-        .kind = WIRE_PATH_BIND,
-        .sender = wire_path_tag(&pool->network, &pool->identity.id),
-        .recipient = wire_path_tag(&pool->network, &bind->relay.node),
-        .counter = ++bind->counter,
-        .nonce = bind->nonce,
-        .size = WIRE_PATH_SIZE_MIN,
-        .bind.node = RELAY_VPN_TAG};
+    struct wire_path_packet request = {.kind = WIRE_PATH_BIND,
+                                       .sender = wire_path_tag(&pool->network, &pool->identity.id),
+                                       .recipient =
+                                           wire_path_tag(&pool->network, &bind->relay.node),
+                                       .counter = ++bind->counter,
+                                       .nonce = bind->nonce,
+                                       .size = WIRE_PATH_SIZE_VPN,
+                                       .bind.node = WIRE_PATH_VPN_TAG};
+    memcpy(request.bind.mac1_key, bind->mac1_key, sizeof(bind->mac1_key));
     enum ppn_error error = wire_path_encode(&request, &bind->key, &writer);
     PPN_ASSERT(error == PPN_OK);
 
+    follow_address(bind);
     const struct ppn_endpoint *to = &bind->relay.list[bind->endpoint % bind->relay.count];
     error = os_raw_udp_send(bind->socket, to, ppn_written(&writer));
     bind->unanswered++;
@@ -62,17 +80,17 @@ static void on_answer(void *context, const struct ppn_endpoint *from, struct ppn
     bind->nonce = os_random_u64();
     bind->unanswered = 0;
     if (recovered)
-        node_tell_alarms(bind->pool);
+        node_tell_alarms(bind->flows->pool);
 }
 
-void vpn_bind_init(struct vpn_bind *bind, const struct node_pool *pool)
+void vpn_bind_init(struct vpn_bind *bind, const struct node_flows *flows)
 {
-    *bind = (struct vpn_bind){.pool = pool};
-    os_timer_init(&bind->renew, pool->loop, renew, bind);
+    *bind = (struct vpn_bind){.flows = flows};
+    os_timer_init(&bind->renew, flows->pool->loop, renew, bind);
 }
 
 enum ppn_error vpn_bind_keep(struct vpn_bind *bind, const struct vpn_relay_endpoints *relay,
-                             struct ppn_failure *failure)
+                             const struct vpn_config *vpn, struct ppn_failure *failure)
 {
     const struct os_raw_udp_config config = {VPN_PORT, WIRE_PATH_MAGIC, on_answer, bind};
     PPN_ASSERT(relay->count > 0);
@@ -80,13 +98,18 @@ enum ppn_error vpn_bind_keep(struct vpn_bind *bind, const struct vpn_relay_endpo
     if (!ppn_node_id_equal(&relay->node, &bind->relay.node))
         vpn_bind_stop(bind);
     bind->relay = *relay;
+    follow_address(bind);
+
+    struct wg_key public;
+    wg_key_public(vpn->key, &public);
+    wg_mac1_key(public.bytes, bind->mac1_key);
     if (bind->socket != NULL)
         return PPN_OK;
 
-    if (os_raw_udp_open(bind->pool->loop, &config, &bind->socket, failure) != PPN_OK)
+    if (os_raw_udp_open(bind->flows->pool->loop, &config, &bind->socket, failure) != PPN_OK)
         return failure->code;
 
-    node_relay_key(bind->pool, &relay->node, &bind->key);
+    node_relay_key(bind->flows->pool, &relay->node, &bind->key);
     bind->counter = wire_path_counter(os_clock_wall());
     bind->nonce = os_random_u64();
     renew(bind);

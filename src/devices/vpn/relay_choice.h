@@ -2,7 +2,7 @@
 #pragma once
 
 /* Which relay carries the VPN, where devices find it, and which members can serve through it.
- * wg/relay/relay_vpn.h has the relay's side, and relay_bind.h the server's. */
+ * wg/relay/relay_vpn.h has the relay's side, and server_bind.h the server's. */
 
 #include "devices/vpn/settings.h"
 
@@ -15,13 +15,14 @@ struct vpn_relay_endpoints {
     struct ppn_endpoint list[PPN_ENDPOINTS_MAX]; /* IPv4 first, which every device can reach */
 };
 
-/* Finds a relay's current endpoints. Returns why it cannot carry the VPN, or NULL if it can. */
-const char *vpn_relay_locate(const struct node_pool *pool, const struct ppn_node_id *relay,
-                             struct vpn_relay_endpoints *endpoints);
+/* Finds a relay's current endpoints. CONFLICT: it cannot carry the VPN. `failure` may be NULL. */
+enum ppn_error vpn_relay_locate(const struct node_pool *pool, const struct ppn_node_id *relay,
+                                struct vpn_relay_endpoints *endpoints,
+                                struct ppn_failure *failure) PPN_CHECK;
 
-/* Makes new devices use this member as their relay. Returns why they cannot, or NULL. */
-const char *vpn_relay_choose(const struct node_pool *pool, const struct ppn_node_id *relay,
-                             struct vpn_config *config);
+/* Makes new devices use this member as their relay. Fails likewise, and for one in the office. */
+enum ppn_error vpn_relay_choose(const struct node_pool *pool, const struct ppn_node_id *relay,
+                                struct vpn_config *config, struct ppn_failure *failure) PPN_CHECK;
 /* Whether vpn_relay_choose would succeed. */
 bool vpn_relay_is_eligible(const struct node_pool *pool, const struct vpn_config *config,
                            const struct ppn_node_id *relay);
@@ -29,7 +30,7 @@ bool vpn_relay_is_eligible(const struct node_pool *pool, const struct vpn_config
 /* The relay itself never serves, so that it sees only ciphertext even if it is trusted. */
 bool vpn_relay_may_serve(const struct node_pool *pool, const struct vpn_config *config,
                          const struct ppn_node_id *member);
-/* Whether the member could be the server, by what it last said of itself. */
+/* Whether the member could be the server, according to its latest profile. */
 bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *config,
                    const struct ppn_node_id *member);
 /* Whether this member should bind at the relay now. */

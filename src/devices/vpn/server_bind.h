@@ -4,27 +4,28 @@
 /* Keeps the VPN's server bound at the relay. The requests leave from WireGuard's own port, so they
  * also keep every NAT on the way open, and the devices' packets reach WireGuard directly. */
 
-#include "devices/vpn/relay.h"
+#include "devices/vpn/relay_choice.h"
 #include "wire/path.h"
 
 /* The owner embeds it. The fields are private. */
 struct vpn_bind {
-    const struct node_pool *pool;
+    const struct node_flows *flows;
     struct os_raw_udp *socket; /* NULL: stopped */
     struct os_timer renew;
     struct vpn_relay_endpoints relay;
     uint32_t endpoint; /* counts up while the relay is silent, to try each of its endpoints */
     struct wire_path_key key;
+    uint8_t mac1_key[WIRE_PATH_KEY_SIZE];
     uint64_t counter;
     uint64_t nonce; /* of all unanswered requests, so that a late answer still counts */
     uint32_t unanswered;
     bool granted;
 };
 
-void vpn_bind_init(struct vpn_bind *bind, const struct node_pool *pool);
+void vpn_bind_init(struct vpn_bind *bind, const struct node_flows *flows);
 /* Starts binding, or follows a change of the relay. */
 enum ppn_error vpn_bind_keep(struct vpn_bind *bind, const struct vpn_relay_endpoints *relay,
-                             struct ppn_failure *failure) PPN_CHECK;
+                             const struct vpn_config *vpn, struct ppn_failure *failure) PPN_CHECK;
 void vpn_bind_stop(struct vpn_bind *bind);
 
 /* Whether the relay last said that it sends the devices' packets here. */

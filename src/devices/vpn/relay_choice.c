@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
-#include "devices/vpn/relay.h"
+#include "devices/vpn/relay_choice.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/step.h"
+#include "devices/vpn/core/election.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 
@@ -35,23 +37,27 @@ static void add_endpoints(const struct ppn_profile *profile, bool ipv4,
     }
 }
 
-const char *vpn_relay_locate(const struct node_pool *pool, const struct ppn_node_id *relay,
-                             struct vpn_relay_endpoints *endpoints)
+enum ppn_error vpn_relay_locate(const struct node_pool *pool, const struct ppn_node_id *relay,
+                                struct vpn_relay_endpoints *endpoints, struct ppn_failure *failure)
 {
     struct node_member member;
     struct ppn_profile profile;
     *endpoints = (struct vpn_relay_endpoints){.node = *relay};
 
     if (!node_member_now(pool, relay, &member))
-        return "it is no longer in the pool";
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_NODES),
+                             "it is no longer in the pool; see {next}");
     endpoints->node = member.id;
 
     if ((member.rights & PPN_RIGHT_RELAY) == 0)
-        return "it does not have the relay permission";
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_RIGHTS, member.name),
+                             "it does not have the relay permission; see {next}");
     if (!node_profile_by_id(pool, &member.id, &profile) || profile.relay_port == 0)
-        return "it has no public address, or its relay is not running";
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(TEST_PORTS, member.name),
+                             "it has no public address, or its relay is not running; see {next}");
     if (!supports_relaying(&profile))
-        return "it runs an older version of PPN, and must be upgraded";
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(UPGRADE),
+                             "it runs an older version of PPN, and must be upgraded; see {next}");
 
     /* The name ends up in the devices' settings, and a rented machine may send anything. */
     struct vpn_config named = {.port = 0};
@@ -60,37 +66,45 @@ const char *vpn_relay_locate(const struct node_pool *pool, const struct ppn_node
 
     add_endpoints(&profile, true, endpoints);
     add_endpoints(&profile, false, endpoints);
-    return endpoints->count > 0 ? NULL : "it has no public address";
+    if (endpoints->count == 0)
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SET_ADDRESS, member.name),
+                             "it has no public address. To set one: {next}");
+    return PPN_OK;
 }
 
-static const char *check_choice(const struct node_pool *pool, const struct vpn_config *config,
-                                const struct ppn_node_id *relay,
-                                struct vpn_relay_endpoints *endpoints)
+static enum ppn_error check_choice(const struct node_pool *pool, const struct vpn_config *config,
+                                   const struct ppn_node_id *relay,
+                                   struct vpn_relay_endpoints *endpoints,
+                                   struct ppn_failure *failure)
 {
-    const char *obstacle = vpn_relay_locate(pool, relay, endpoints);
-    return is_in_office(pool, config, relay) ? "it is on the office network" : obstacle;
+    enum ppn_error error = vpn_relay_locate(pool, relay, endpoints, failure);
+    if (is_in_office(pool, config, relay))
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_NODES),
+            "it is on the office network. Choose a machine outside it; see {next}");
+    return error;
 }
 
 bool vpn_relay_is_eligible(const struct node_pool *pool, const struct vpn_config *config,
                            const struct ppn_node_id *relay)
 {
     struct vpn_relay_endpoints endpoints;
-    return check_choice(pool, config, relay, &endpoints) == NULL;
+    return check_choice(pool, config, relay, &endpoints, NULL) == PPN_OK;
 }
 
-const char *vpn_relay_choose(const struct node_pool *pool, const struct ppn_node_id *relay,
-                             struct vpn_config *config)
+enum ppn_error vpn_relay_choose(const struct node_pool *pool, const struct ppn_node_id *relay,
+                                struct vpn_config *config, struct ppn_failure *failure)
 {
     struct vpn_relay_endpoints endpoints;
-    const char *obstacle = check_choice(pool, config, relay, &endpoints);
-    if (obstacle != NULL)
-        return obstacle;
+    enum ppn_error error = check_choice(pool, config, relay, &endpoints, failure);
+    if (error != PPN_OK)
+        return error;
 
     config->relay = (struct vpn_relay){.node = *relay, .endpoint = endpoints.list[0]};
     memcpy(config->relay.host, endpoints.host, sizeof(endpoints.host));
     config->host[0] = '\0';
     config->port = VPN_PORT;
-    return NULL;
+    return PPN_OK;
 }
 
 /* ---- the server ---- */
@@ -119,32 +133,25 @@ bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *conf
     return node_lan_in(&config->lan, &profile, placed ? &server : &profile);
 }
 
-static bool is_available(const struct node_pool *pool, const struct vpn_config *config,
-                         const struct ppn_node_id *member)
+static struct vpn_candidate candidate_of(const struct node_pool *pool,
+                                         const struct vpn_config *config,
+                                         const struct ppn_node_id *member)
 {
-    return node_member_alive(pool, member) && vpn_relay_may_serve(pool, config, member);
+    return (struct vpn_candidate){.available = node_member_alive(pool, member) &&
+                                               vpn_relay_may_serve(pool, config, member),
+                                  .is_server = ppn_node_id_equal(&pool->vpn_server, member),
+                                  .in_office = is_in_office(pool, config, member)};
 }
 
 bool vpn_relay_should_bind(const struct node_pool *pool, const struct vpn_config *config)
 {
-    const struct ppn_node_id *self = &pool->identity.id;
-    struct node_member member;
+    struct vpn_candidate self = candidate_of(pool, config, &pool->identity.id);
+    bool binds = vpn_relay_may_serve(pool, config, &pool->identity.id);
+    struct node_member other;
 
-    if (!vpn_relay_may_serve(pool, config, self))
-        return false;
-    if (ppn_node_id_equal(&pool->vpn_server, self))
-        return true;
-    if (is_available(pool, config, &pool->vpn_server))
-        return false;
-    if (is_in_office(pool, config, self))
-        return true;
-
-    /* A machine in the office goes first, because it can also serve the floating address. */
-    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
-        if (is_available(pool, config, &member.id) && is_in_office(pool, config, &member.id))
-            return false;
-    }
-    return true;
+    for (uint32_t cursor = 0; binds && node_member_next(pool, &cursor, &other);)
+        binds = !vpn_outranks(candidate_of(pool, config, &other.id), self);
+    return binds;
 }
 
 /* ---- devices ---- */
@@ -154,7 +161,7 @@ static struct ppn_endpoint current_endpoint(const struct node_pool *pool,
                                             const struct vpn_relay *relay)
 {
     struct vpn_relay_endpoints endpoints;
-    bool unchanged = vpn_relay_locate(pool, &relay->node, &endpoints) != NULL;
+    bool unchanged = vpn_relay_locate(pool, &relay->node, &endpoints, NULL) != PPN_OK;
 
     for (uint32_t i = 0; i < endpoints.count; i++)
         unchanged |= ppn_endpoint_equal(&endpoints.list[i], &relay->endpoint);
@@ -170,7 +177,7 @@ void vpn_endpoint_text(const struct node_pool *pool, const struct vpn_config *co
 
     /* The relay may have been given a name since it was chosen. */
     if (vpn_uses_relay(config) && host[0] == '\0' &&
-        vpn_relay_locate(pool, &config->relay.node, &relay) == NULL)
+        vpn_relay_locate(pool, &config->relay.node, &relay, NULL) == PPN_OK)
         host = relay.host;
 
     if (vpn_uses_relay(config))

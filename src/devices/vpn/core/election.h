@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides which members compete for the VPN's bind at the relay, which grants it to one. Pure. */
+
+#include <stdbool.h>
+
+struct vpn_candidate {
+    bool available; /* it is alive, and may serve through the relay */
+    bool is_server, in_office;
+};
+
+/* A member binds if it is available, and no other member outranks it. */
+bool vpn_outranks(struct vpn_candidate other, struct vpn_candidate self);

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+
+#include "devices/vpn/core/election.h"
+
+static const struct vpn_candidate remote = {.available = true};
+static const struct vpn_candidate office = {.available = true, .in_office = true};
+
+Test(election, a_server_at_another_site_keeps_its_role_until_it_fails)
+{
+    struct vpn_candidate server = {.available = true, .is_server = true};
+    cr_expect(vpn_outranks(server, office));
+    cr_expect_not(vpn_outranks(office, server));
+
+    server.available = false;
+    cr_expect_not(vpn_outranks(server, remote));
+}
+
+Test(election, other_sites_wait_while_the_office_is_available)
+{
+    cr_expect(vpn_outranks(office, remote));
+    cr_expect_not(vpn_outranks(remote, office));
+    cr_expect_not(vpn_outranks((struct vpn_candidate){.in_office = true}, remote));
+}
+
+Test(election, equals_do_not_wait_for_each_other)
+{
+    cr_expect_not(vpn_outranks(office, office));
+    cr_expect_not(vpn_outranks(remote, remote));
+}
