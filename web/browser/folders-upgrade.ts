@@ -46,7 +46,7 @@ async function quota(page: Page): Promise<void> {
   await page.getByText("Files can be read and deleted").waitFor();
   await pictures(page, "quota-reached");
   assert.match(await smb("Anna", "Shared", "put - more.txt"), /ACCESS_DENIED/);
-  assert.match(await smb("Anna", "Shared", "ls"), /20480 blocks of size 1024\. 0 blocks available/);
+  assert.match(await smb("Anna", "Shared", "ls"), /20480 blocks of size 1024\. 1024 blocks available/); // Samba reports 0 as 1024.
   await assertWrites("Anna", "payroll", "more.txt");
 
   assert.doesNotMatch(await smb("Anna", "Shared", 'del film.mp4; del "Recycle Bin/film.mp4"'), /NT_STATUS/);

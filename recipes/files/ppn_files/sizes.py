@@ -201,7 +201,7 @@ def problems() -> list[Json]:
 
     found = []
     if full := [folder.name for folder in config.shared() if folder.restriction]:
-        advice = "Raise the quota, or delete files and empty the recycle bin."
+        advice = "Raise the quota, or move files elsewhere. The recycle bin counts towards the quota."
         found.append(volume.problem(
             "quota-reached", "warning", f"The quota prevents saving files in {', '.join(full)}. {advice}",
             brief=f"A folder has reached its quota, so files cannot be saved there. {advice}"))

@@ -60,7 +60,7 @@ def read() -> Config:
 
 def write(config: Config) -> None:
     """Store the folders and logins, if they have changed."""
-    state = {"format": 1, **dataclasses.asdict(config)}
+    state: Json = {"format": 1, **dataclasses.asdict(config)}
     for item in [state, *state["logins"].values(), *state["folders"]]:
         for key in FORMAT_2_KEYS & item.keys():
             if item[key]:
