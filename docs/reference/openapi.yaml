@@ -2454,6 +2454,7 @@ paths:
                 errand: { type: string, format: uuid }
                 verb: { type: string, enum: [list, describe, fetch, dump, serve, check, end] }
                 resumable: { type: boolean }
+                overlay: { type: boolean }
                 skip_pieces: { type: integer }
                 place: { type: string }
                 backup: { type: string }

@@ -14,6 +14,7 @@
 #include "backup/escrow.h"
 #include "backup/flow.h"
 #include "backup/phrase.h"
+#include "backup/restore_cache.h"
 #include "backup/usb_client.h"
 #include "base/features.h"
 #include "base/log.h"
@@ -725,8 +726,10 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
     backups->sources = node_backup_sources_open(backups->flows);
     backups->remote_jobs = node_remote_job_host_open(backups->flows, backups->restics);
     backups->usb = node_usb_open(flows->pool, own_places, backups);
-    if (backups->restics == NULL || backups->sources == NULL || backups->remote_jobs == NULL ||
-        backups->usb == NULL || backups->phrase == NULL || backups->escrow == NULL) {
+    backups->restore_cache = node_restore_cache_open(backups);
+    if (backups->restore_cache == NULL || backups->restics == NULL || backups->sources == NULL ||
+        backups->remote_jobs == NULL || backups->usb == NULL || backups->phrase == NULL ||
+        backups->escrow == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -740,6 +743,7 @@ void node_backups_close(struct node_backups *backups)
     if (backups == NULL)
         return;
     node_repositories_close(backups);
+    node_restore_cache_close(backups->restore_cache);
     node_usb_close(backups->usb);
     node_escrow_close(backups->escrow);
     node_phrase_close(backups->phrase);

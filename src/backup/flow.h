@@ -21,7 +21,8 @@ struct node_backups {
     struct node_verifier *verifier; /* opened by the schedule, whose report it shares */
     struct node_usb *usb;
     LIST_HEAD(, node_repository_change) changes;
-    LIST_HEAD(, node_restore_fetch) fetches;
+    LIST_HEAD(, node_backup_pin) pins;
+    struct node_restore_cache *restore_cache;
     struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);
     void *ended_context;

@@ -28,7 +28,7 @@ struct node_remote_job {
     struct node_rpc call;
     enum vm_manifest_file file;
     struct node_pull *pull;
-    bool dump, serve, resumable;
+    bool dump, serve, resumable, overlay, queued;
     bool may_dump; /* a fetch, until the member's version is known */
     struct node_tunnel *tunnel;
 };
@@ -172,6 +172,7 @@ static void on_answer(void *context, json_t *answer, const struct ppn_failure *f
     node_rpc_repeat(&remote->call, ppn_ms(ready || state == NULL ? PULLING_MS : WORKING_MS));
     if (state != NULL)
         remote->heard = now;
+    remote->queued = json_is_true(json_object_get(answer, "queued"));
     /* An error has no "state". So CLOSED, from a member that is stopping, counts as silence. */
     if (failure != NULL && failure->code != PPN_ERROR_CLOSED) {
         struct ppn_failure cause = *failure;
@@ -211,6 +212,8 @@ static bool choose_verb(struct node_remote_job *remote)
                    json_object_set_new(remote->body, "verb", json_string("dump")) == 0;
     remote->resumable = (profile.features & PPN_FEATURE_RESUMABLE_RESTORES) != 0 &&
                         ppn_json_put(remote->body, "resumable", json_true());
+    if (remote->overlay && remote->resumable)
+        (void)ppn_json_put(remote->body, "overlay", json_true());
     return true;
 }
 
@@ -237,6 +240,7 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
     remote->config = *config;
     remote->may_dump = config->directory != NULL;
     remote->serve = strcmp(verb, "serve") == 0;
+    remote->overlay = json_is_true(json_object_get(config->order, "overlay"));
     remote->heard = os_now(config->flows->pool->loop);
     remote->call = (struct node_rpc){.flows = config->flows,
                                      .member = config->repo->node,
@@ -263,6 +267,11 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
     }
     node_rpc_repeat(&remote->call, ppn_ms(0));
     return remote;
+}
+
+bool node_remote_job_is_queued(const struct node_remote_job *remote)
+{
+    return remote->queued;
 }
 
 void node_remote_job_close(struct node_remote_job *remote)

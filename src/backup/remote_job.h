@@ -50,6 +50,7 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
 /* Call it if the dump broke off. The other machine knows why: its next answer fails the job, or
  * begins it anew. */
 void node_remote_job_hang_up(struct node_remote_job *remote);
+bool node_remote_job_is_queued(const struct node_remote_job *remote);
 /* May be called at any time. NULL is allowed. */
 void node_remote_job_close(struct node_remote_job *remote);
 

@@ -31,7 +31,7 @@ struct remote {
     struct restic_repository repo;
     char snapshot[RESTIC_ID_TEXT];
     struct node_tunnel *tunnel; /* of a dump, or of a disk that is served */
-    bool serves, accept_damage, resumable;
+    bool serves, accept_damage, resumable, overlay;
     struct node_restic *job;
     uint64_t done_bytes, total_bytes;
     json_t *ready;
@@ -125,10 +125,11 @@ static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
     const char *verb = remote->serves ? "serve" : "dump";
     if (remote->serves)
         limit_serving(remote->host);
-    remote->job = node_restic_order(
-        remote->host->restics, &work,
-        json_pack("{s:s, s:s, s:b, s:b}", "verb", verb, "snapshot", remote->snapshot,
-                  "accept_damage", remote->accept_damage, "resumable", remote->resumable));
+    remote->job =
+        node_restic_order(remote->host->restics, &work,
+                          json_pack("{s:s, s:s, s:b, s:b, s:b}", "verb", verb, "snapshot",
+                                    remote->snapshot, "accept_damage", remote->accept_damage,
+                                    "resumable", remote->resumable, "overlay", remote->overlay));
     if (remote->job == NULL)
         remote->failure = no_memory;
 }
@@ -144,6 +145,7 @@ static void expect_tunnel(struct remote *remote, const struct node_remote_job_re
     remote->repo = *request->repo;
     remote->accept_damage = request->accept_damage;
     remote->resumable = request->resumable;
+    remote->overlay = request->overlay;
     memcpy(remote->snapshot, request->snapshot, sizeof(remote->snapshot));
     if (node_tunnel_expect(remote->host->flows->transfers, &config, &remote->tunnel, &failure))
         remote->failure = failure;
@@ -190,6 +192,13 @@ static json_t *begin(struct node_remote_job_host *host,
     return json_pack("{s:s}", "state", "begun");
 }
 
+static json_t *progress_of(const struct remote *remote)
+{
+    return json_pack("{s:s, s:I, s:I, s:b}", "state", "working", "done_bytes",
+                     (json_int_t)remote->done_bytes, "total_bytes", (json_int_t)remote->total_bytes,
+                     "queued", remote->job != NULL && node_restic_is_queued(remote->job));
+}
+
 json_t *node_remote_job_host_answer(struct node_remote_job_host *host,
                                     const struct node_remote_job_request *request,
                                     struct ppn_failure *failure)
@@ -215,10 +224,7 @@ json_t *node_remote_job_host_answer(struct node_remote_job_host *host,
         end_job(remote);
     } else {
         os_timer_after(&remote->silence, ppn_seconds(NODE_BACKUP_PATIENCE_S));
-        return remote->ready != NULL ? json_incref(remote->ready)
-                                     : json_pack("{s:s, s:I, s:I}", "state", "working",
-                                                 "done_bytes", (json_int_t)remote->done_bytes,
-                                                 "total_bytes", (json_int_t)remote->total_bytes);
+        return remote->ready != NULL ? json_incref(remote->ready) : progress_of(remote);
     }
     return NULL;
 }

@@ -27,14 +27,14 @@ struct node_remote_job_request {
     enum node_remote_job_verb verb;
     const struct restic_repository *repo;
     char snapshot[RESTIC_ID_TEXT];
-    bool accept_damage, resumable; /* for a dump */
-    uint32_t skip_pieces;          /* for a check */
+    bool accept_damage, resumable, overlay; /* for a dump */
+    uint32_t skip_pieces;                   /* for a check */
 };
 
 /* The caller has checked that the asker may read backups, and that the folder is this machine's.
- * The answer has "state": "begun"; "working", with "done_bytes" and "total_bytes"; "ready", with the
- * "answer" of ppn-backup and the names of the offered "files" as keys; or "ended". NULL: see the
- * failure. */
+ * The answer has "state": "begun"; "working", with "done_bytes", "total_bytes" and "queued"; "ready",
+ * with the "answer" of ppn-backup and the names of the offered "files" as keys; or "ended". NULL: see
+ * the failure. */
 json_t *node_remote_job_host_answer(struct node_remote_job_host *host,
                                     const struct node_remote_job_request *request,
                                     struct ppn_failure *failure);

@@ -29,9 +29,9 @@ enum {
     ANSWER_MAX = RESTIC_SNAPSHOTS_MAX * 2 * RESTIC_TAGS_TEXT
 };
 
-enum queue { MAIN, LIGHT, RESTORES, CHECKS, UNQUEUED, QUEUES };
+enum queue { MAIN, LIGHT, RESTORES, OVERLAYS, CHECKS, UNQUEUED, QUEUES };
 static const unsigned running_max[QUEUES] = {
-    [MAIN] = 1, [LIGHT] = 2, [RESTORES] = 1, [CHECKS] = 1, [UNQUEUED] = JOBS_MAX};
+    [MAIN] = 1, [LIGHT] = 2, [RESTORES] = 2, [OVERLAYS] = 1, [CHECKS] = 1, [UNQUEUED] = JOBS_MAX};
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
@@ -317,6 +317,8 @@ static enum queue queue_of(const json_t *order)
                 {"deposit", LIGHT}, {"describe", LIGHT}, {"fetch", RESTORES},
                 {"dump", RESTORES}, {"check", CHECKS},   {"serve", UNQUEUED}};
 
+    if (json_is_true(json_object_get(order, "overlay")))
+        return OVERLAYS;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (strcmp(rows[i].verb, ppn_json_text(order, "verb")) == 0 &&
             json_object_get(order, "in_turn") == NULL)
@@ -473,6 +475,18 @@ struct node_restic *node_restic_serve_boot(struct node_restics *restics,
     json_t *order =
         json_pack("{s:s, s:s, s:s}", "verb", "serve", "snapshot", snapshot, "boots", vm);
     return run_remotely(node_restic_order(restics, request, order), request->repo, NULL);
+}
+
+bool node_restic_is_queued(const struct node_restic *job)
+{
+    unsigned ahead = 0;
+    if (job->remote != NULL)
+        return node_remote_job_is_queued(job->remote);
+
+    for (const struct node_restic *other = TAILQ_FIRST(&job->restics->jobs); other != job;
+         other = TAILQ_NEXT(other, link))
+        ahead += other->queue == job->queue;
+    return ahead >= running_max[job->queue];
 }
 
 bool node_restic_is_waiting(const struct node_restic *job)

@@ -3,9 +3,9 @@
 
 /* Runs restic jobs, on a node that may run restic for the repository (repository.h). Each job is one run
  * of ppn-backup (src/backup/restic), which gives up root and runs restic. Jobs wait in separate
- * queues, which bounds restic's memory. A node runs one job that writes, one restore, one check and
- * two light jobs such as lists at a time, so a long read never delays a backup. List, describe, fetch,
- * check and serve also work on a folder of another machine (remote_job.h).
+ * queues, which bounds restic's memory. A node runs one job that writes, two restores, one check, the
+ * start of one restore test and two light jobs such as lists at a time, so a long read never delays a
+ * backup. List, describe, fetch, check and serve also work on another machine's folder (remote_job.h).
  *
  *   failure       means
  *   UNREACHABLE   the repository is not mounted, switched off, or missing
@@ -84,6 +84,8 @@ struct node_restic *node_restic_serve(struct node_restics *restics,
 struct node_restic *node_restic_serve_boot(struct node_restics *restics,
                                            const struct node_restic_request *request,
                                            const char *snapshot, const char *vm);
+/* Whether the job is waiting for its turn, here or on the machine with the folder. */
+bool node_restic_is_queued(const struct node_restic *job);
 /* Whether the client of a served disk is waiting for the backup at this moment. */
 bool node_restic_is_waiting(const struct node_restic *job);
 /* Runs any request of backup/restic/restic_order.h, and takes over `order`. With the field

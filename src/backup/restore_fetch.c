@@ -4,52 +4,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "backup/core/backup_restore.h"
 #include "backup/flow.h"
+#include "backup/restore_cache.h"
 #include "backup/restore_gaps.h"
-#include "base/json.h"
 #include "base/retry.h"
+#include "base/space.h"
 #include "base/step.h"
-#include "node/pool/shared_settings.h"
+#include "os/os_delete.h"
 #include "os/os_file.h"
 
-#define READING_PREFIX "backup-reading/"
-
-enum {
-    RETRY_MAX_S = 120,
-    IO_ERRORS_MAX = 30 /* an unexplained error may never go away, so it gets about an hour */
-};
+enum { RETRY_MAX_S = 120, QUEUE_POLL_S = 1 };
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
-
-/* ---- protection from retention ---- */
-
-void node_restore_publish(struct node_backups *backups)
-{
-    char name[sizeof(READING_PREFIX) + PPN_HEX_MAX], id[PPN_HEX_MAX];
-    json_auto_t *list = json_array();
-    const struct node_restore_fetch *fetch;
-    struct ppn_failure ignored; /* a restore must work even if this cannot be stored */
-
-    LIST_FOREACH (fetch, &backups->fetches, link)
-        (void)json_array_append_new(list, json_string(fetch->pinned));
-
-    ppn_hex(backups->flows->pool->identity.id.bytes, PPN_ID_SIZE, id);
-    (void)snprintf(name, sizeof(name), READING_PREFIX "%.16s", id);
-    (void)!node_shared_set(backups->shared, name, list, NODE_SHARED_PRIVATE, NULL, NULL, &ignored);
-}
-
-bool node_restore_reads(const struct node_backups *backups, const char *backup)
-{
-    struct node_shared_entry entry;
-
-    for (uint32_t cursor = 0; node_shared_next(backups->shared, READING_PREFIX, &cursor, &entry);)
-        if (ppn_json_has(entry.value, backup) &&
-            node_shared_trusted(backups->flows->pool, &entry.signer))
-            return true;
-    return false;
-}
-
-/* ---- attempts ---- */
 
 static struct ppn_instant now_of(const struct node_restore_fetch *fetch)
 {
@@ -61,36 +28,54 @@ static bool is_in_place(const struct node_restore_fetch *fetch)
     return !ppn_all_zero(fetch->vm.bytes, sizeof(fetch->vm));
 }
 
+/* A disk that may have gaps is not kept, because an ordinary restore could not complete it. */
 static void finish(struct node_restore_fetch *fetch, const struct ppn_failure *failure)
 {
+    if (failure != NULL && failure->code == PPN_ERROR_CORRUPT && !fetch->verify_only &&
+        !fetch->accept_damage &&
+        node_restore_cache_put(fetch->backups->restore_cache, fetch->backup, fetch->folder))
+        node_task_note(fetch->task, "The data restored so far is kept for up to three days. If you "
+                                    "restore this backup again, PPN continues from there.");
+
     node_restore_fetch_cancel(fetch);
     fetch->done(fetch->context, failure);
 }
 
-/* REFUSED includes a provider's daily limit on downloads. */
-static bool should_retry(const struct node_restore_fetch *fetch, enum ppn_error error)
+static void note_interruption(const struct node_restore_fetch *fetch,
+                              const struct ppn_failure *failure)
 {
-    bool temporary = error == PPN_ERROR_UNREACHABLE || error == PPN_ERROR_TIMEOUT ||
-                     error == PPN_ERROR_CLOSED || error == PPN_ERROR_BUSY ||
-                     error == PPN_ERROR_REFUSED || error == PPN_ERROR_UNAUTHORIZED ||
-                     (error == PPN_ERROR_IO && fetch->io_errors < IO_ERRORS_MAX);
+    const char *node = fetch->backups->flows->pool->name;
 
-    return temporary && (fetch->done_bytes > 0 || node_task_resumed(fetch->task)) &&
-           !ppn_due(ppn_after(fetch->advanced, ppn_seconds(NODE_RESTORE_PATIENCE_S)),
-                    now_of(fetch));
+    if (failure->code == PPN_ERROR_NO_SPACE)
+        node_task_advise(fetch->task, ppn_space_advice(node),
+                         "The disk of %s is full. Reading the backup will resume automatically "
+                         "once there is enough free space; see {next}",
+                         node);
+    else
+        node_task_advise(fetch->task, failure->advice,
+                         "Reading the backup was interrupted, and will resume automatically: %s",
+                         failure->text);
 }
 
 static void end_attempt(struct node_restore_fetch *fetch, const struct ppn_failure *failure)
 {
-    if (failure == NULL || !should_retry(fetch, failure->code)) {
+    struct backup_restore_facts facts = {
+        .error = failure != NULL ? failure->code : PPN_OK,
+        .under_way = fetch->under_way,
+        .io_errors = fetch->io_errors,
+        .stalled_s = ppn_to_ms(ppn_between(fetch->advanced, now_of(fetch))) / 1000};
+    if (facts.error == PPN_ERROR_NO_SPACE)
+        facts.freeing = node_restore_cache_clear(fetch->backups->restore_cache) ||
+                        os_delete_pending_bytes() > 0;
+    if (failure == NULL || !backup_restore_should_retry(&facts)) {
         finish(fetch, failure);
         return;
     }
 
-    if (fetch->failures == 0)
-        node_task_advise(fetch->task, failure->advice,
-                         "Reading the backup was interrupted, and will resume automatically: %s",
-                         failure->text);
+    if (!facts.freeing && failure->code != fetch->noted) {
+        fetch->noted = failure->code;
+        note_interruption(fetch, failure);
+    }
     node_task_progress(fetch->task, fetch->done_bytes, fetch->total_bytes);
 
     fetch->io_errors += failure->code == PPN_ERROR_IO;
@@ -118,7 +103,9 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     fetch->done_bytes = done_bytes;
     fetch->total_bytes = total_bytes;
     fetch->advanced = now_of(fetch);
+    fetch->under_way = true;
     fetch->failures = fetch->io_errors = 0;
+    fetch->noted = PPN_OK;
 }
 
 static void on_fetched(void *context, const struct node_restic_result *result,
@@ -141,15 +128,23 @@ static void on_fetched(void *context, const struct node_restic_result *result,
 static void fetch_disk(struct node_restore_fetch *fetch)
 {
     struct node_restic_request request = {&fetch->repo, fetch, on_fetched, on_progress, 0};
+    struct node_backups *backups = fetch->backups;
     struct ppn_failure failure = no_memory;
-    if (fetch->folder == NULL)
+
+    if (fetch->verify_only) {
         fetch->job =
-            node_restic_check(fetch->backups->restics, &request, fetch->backup, fetch->done_bytes);
-    else if (!is_in_place(fetch) || os_directory_make(fetch->folder, 0700, &failure) == PPN_OK)
+            node_restic_check(backups->restics, &request, fetch->backup, fetch->done_bytes);
+    } else if (!is_in_place(fetch) || os_directory_make(fetch->folder, 0700, &failure) == PPN_OK) {
+        fetch->under_way |=
+            node_restore_cache_take(backups->restore_cache, fetch->backup, fetch->folder);
         fetch->job = (fetch->accept_damage ? node_restic_salvage : node_restic_fetch)(
-            node_backups_restics(fetch->backups), &request, fetch->backup, fetch->folder);
+            backups->restics, &request, fetch->backup, fetch->folder);
+    }
+
     if (fetch->job == NULL)
         end_attempt(fetch, &failure);
+    else
+        os_timer_after(&fetch->timer, ppn_seconds(QUEUE_POLL_S));
 }
 
 static void on_listed(void *context, const struct node_restic_result *result,
@@ -175,9 +170,8 @@ static void on_listed(void *context, const struct node_restic_result *result,
         fetch_disk(fetch);
 }
 
-static void attempt(void *context)
+static void attempt(struct node_restore_fetch *fetch)
 {
-    struct node_restore_fetch *fetch = context;
     const struct node_pool *pool = fetch->backups->flows->pool;
     struct node_restic_request request = {&fetch->repo, fetch, on_listed, NULL, 0};
     struct ppn_failure failure;
@@ -194,15 +188,40 @@ static void attempt(void *context)
     }
 }
 
+/* Waiting for its turn counts as progress, because the jobs ahead may take days. */
+static void watch_queue(struct node_restore_fetch *fetch)
+{
+    os_timer_after(&fetch->timer, ppn_seconds(QUEUE_POLL_S));
+    if (!node_restic_is_queued(fetch->job))
+        return;
+
+    fetch->under_way = true;
+    fetch->advanced = now_of(fetch);
+    node_task_note(
+        fetch->task, "%s",
+        fetch->verify_only
+            ? "Another restore test is running. This one continues when that has finished."
+            : "Two other restores are running. This one is queued, and starts automatically.");
+}
+
+static void on_timer(void *context)
+{
+    struct node_restore_fetch *fetch = context;
+
+    if (fetch->job == NULL)
+        attempt(fetch);
+    else
+        watch_queue(fetch);
+}
+
 void node_restore_fetch_begin(struct node_restore_fetch *fetch)
 {
     fetch->active = true;
+    fetch->under_way = node_task_resumed(fetch->task);
     fetch->advanced = now_of(fetch);
-    (void)ppn_text_copy(fetch->pinned, sizeof(fetch->pinned), fetch->backup);
-    LIST_INSERT_HEAD(&fetch->backups->fetches, fetch, link);
-    node_restore_publish(fetch->backups);
+    node_backup_pin(fetch->backups, &fetch->pin, fetch->backup);
 
-    os_timer_init(&fetch->timer, fetch->backups->flows->pool->loop, attempt, fetch);
+    os_timer_init(&fetch->timer, fetch->backups->flows->pool->loop, on_timer, fetch);
     os_timer_after(&fetch->timer, ppn_ms(0));
 }
 
@@ -215,9 +234,5 @@ void node_restore_fetch_cancel(struct node_restore_fetch *fetch)
     node_restic_cancel(fetch->job);
     fetch->job = NULL;
     fetch->active = false;
-
-    /* The backup stays protected while this machine restarts. */
-    LIST_REMOVE(fetch, link);
-    if (!fetch->backups->flows->pool->stopping)
-        node_restore_publish(fetch->backups);
+    node_backup_unpin(fetch->backups, &fetch->pin);
 }

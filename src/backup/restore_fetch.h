@@ -11,24 +11,21 @@
  * Retention keeps the backup meanwhile, on whichever machine it runs.
  *
  *   what fails                             then
- *   the destination, before any progress   the task fails, since its owner is still watching
- *   the destination or the link, later     it tries again, until NODE_RESTORE_PATIENCE_S pass
- *                                          without progress
- *   the daemon or the power                the resumed task begins another attempt, as patiently
- *   the backup is damaged, a disk is full  the task fails */
+ *   anything, before any progress          the task fails, since its owner is still watching
+ *   the destination or the link, later     it tries again (backup/core/backup_restore.h)
+ *   this machine's disk fills up           likewise; it never uses the reserve of base/disk.h
+ *   the daemon or the power                the task resumes, and counts as having made progress
+ *   the backup is damaged                  the task fails, but its data is kept (restore_cache.h) */
 
-#include <sys/queue.h>
-
-#include "backup/backup.h"
+#include "backup/pin.h"
 #include "base/vm.h"
-
-enum { NODE_RESTORE_PATIENCE_S = 7 * 24 * 3600 };
 
 /* The caller embeds this struct, zeroed, and sets the fields of the first two groups. */
 struct node_restore_fetch {
     struct node_backups *backups;
     const char *place, *backup; /* the texts stay valid until `done` */
-    const char *folder;         /* NULL: the pieces are only verified */
+    const char *folder;
+    bool verify_only; /* it needs no folder, and skips the first `done_bytes` */
     struct node_task *task;
     bool accept_damage;
     void *context;
@@ -40,9 +37,9 @@ struct node_restore_fetch {
     struct ppn_request_id vm;
     struct ppn_vm_config config;
 
-    LIST_ENTRY(node_restore_fetch) link;
-    bool active;
-    char pinned[RESTIC_ID_TEXT];
+    bool active, under_way;
+    enum ppn_error noted; /* the interruption that the task has reported */
+    struct node_backup_pin pin;
     struct restic_repository repo;
     struct node_restic *job;
     struct os_timer timer;
@@ -55,8 +52,3 @@ struct node_restore_fetch {
 void node_restore_fetch_begin(struct node_restore_fetch *fetch);
 /* `done` does not come. It may be called at any time. */
 void node_restore_fetch_cancel(struct node_restore_fetch *fetch);
-
-/* Whether any member is reading this backup. */
-bool node_restore_reads(const struct node_backups *backups, const char *backup);
-/* Call it after a restart, for a task that was reading a backup and does not resume. */
-void node_restore_publish(struct node_backups *backups);

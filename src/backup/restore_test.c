@@ -10,6 +10,7 @@
 #include "backup/restore_fetch.h"
 #include "base/features.h"
 #include "base/json.h"
+#include "base/retry.h"
 #include "base/space.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
@@ -25,6 +26,7 @@
 
 enum {
     KEY_POLL_MS = 100,
+    SAVE_MAX_S = 300,   /* a restart repeats at most this much of a verification */
     VERDICT_GRACE_S = 3 /* the served disk also ends when the guest powers off */
 };
 
@@ -47,7 +49,11 @@ struct test {
     bool is_overlay;
     int server_fd, client_fd; /* the NBD connection */
     struct ppn_failure disconnected;
+    struct node_backup_pin pin;
     struct node_restore_fetch verification;
+    uint32_t saves;
+    bool verified; /* the verification has ended, with `outcome` */
+    struct ppn_failure outcome;
     struct report_event event;
     struct ppn_failure failure;
 };
@@ -75,15 +81,22 @@ static void stop_work(struct test *test)
     test->trial = NULL;
 }
 
-static void close_test(void *work)
+static void discard_guest(struct test *test)
 {
-    struct test *test = work;
     stop_work(test);
     vm_arrival_discard(test->arrival);
     test->arrival = NULL;
     vm_launch_clean(node_task_id(test->task));
     os_close(&test->server_fd);
     os_close(&test->client_fd);
+}
+
+static void close_test(void *work)
+{
+    struct test *test = work;
+
+    discard_guest(test);
+    node_backup_unpin(test->tests->backups, &test->pin);
 }
 
 static json_t *result_of(const struct test *test)
@@ -111,14 +124,57 @@ static json_t *result_of(const struct test *test)
                      (json_int_t)event->data_bytes);
 }
 
-/* This repeats the step `fetch`. After a rollback, PPN 0.4.0 could never end a task with an unknown
- * step, and its schedule would wait for that task. */
+/* Stores the verdict and the position of the verification, as a repetition of the step `fetch`. After
+ * a rollback, PPN 0.4.0 could never end a task with an unknown step, and its schedule would wait. */
+static void save_verification(struct test *test)
+{
+    const struct report_event *event = &test->event;
+    json_t *state = json_deep_copy(node_task_state(test->task));
+
+    (void)ppn_json_put(state, "verification",
+                       json_pack("{s:s, s:I, s:b, s:i, s:I, s:I}", "backup", test->snapshot,
+                                 "boot_s", (json_int_t)event->boot_s, "app", event->app, "sign",
+                                 (int)event->sign, "data_bytes", (json_int_t)event->data_bytes,
+                                 "done_bytes", (json_int_t)test->verification.done_bytes));
+    node_task_step(test->task, &(struct node_task_step){FETCH, "Verifying all its data", state});
+}
+
+static const json_t *saved_verification(const struct test *test)
+{
+    return json_object_get(node_task_state(test->task), "verification");
+}
+
+static bool load_verification(struct test *test)
+{
+    const json_t *saved = saved_verification(test);
+    struct report_event *event = &test->event;
+    uint64_t sign = ppn_json_count(saved, "sign");
+    bool app = json_is_true(json_object_get(saved, "app"));
+    if (!restic_id_valid(ppn_json_text(saved, "backup")) || sign > VM_BOOT_VERDICT_CLOUD_INIT ||
+        app != (sign == VM_BOOT_VERDICT_NONE))
+        return false;
+
+    (void)ppn_text_copy(test->snapshot, sizeof(test->snapshot), ppn_json_text(saved, "backup"));
+    (void)ppn_text_copy(test->repo.location.text, sizeof(test->repo.location.text),
+                        node_task_state_text(test->task, "place"));
+    test->booted = true;
+
+    restic_repository_key(test->repo.location.text, event->repo);
+    memcpy(event->snapshot, test->snapshot, REPORT_SNAPSHOT_TEXT - 1);
+    event->kind = REPORT_TEST_PASSED;
+    event->app = app;
+    event->sign = (enum vm_boot_verdict_sign)sign;
+    event->boot_s = (uint32_t)ppn_json_count(saved, "boot_s");
+    event->data_bytes = ppn_json_count(saved, "data_bytes");
+    return true;
+}
+
 static void go_to_verification(struct test *test)
 {
-    close_test(test);
+    discard_guest(test);
     test->booted = true;
     test->removing = false;
-    node_task_step(test->task, &(struct node_task_step){FETCH, "Verifying all its data", NULL});
+    save_verification(test);
 }
 
 static void on_removed(void *context, const struct ppn_failure *ignored)
@@ -300,27 +356,64 @@ static void on_fetched(void *context, const struct node_restic_result *result,
     node_task_go(test->task, BOOT);
 }
 
-static void on_verified(void *context, const struct ppn_failure *failure)
+static void continue_verification(void *work);
+
+static void save_progress(void *work)
 {
-    struct test *test = context;
-    if (failure != NULL) {
-        fail(test, failure);
+    struct test *test = work;
+    if (test->verification.done_bytes <= ppn_json_count(saved_verification(test), "done_bytes")) {
+        continue_verification(test);
         return;
     }
 
-    test->event.verified_bytes = test->event.data_bytes;
-    on_removed(test, NULL);
+    test->saves++;
+    save_verification(test);
+}
+
+static void continue_verification(void *work)
+{
+    struct test *test = work;
+
+    if (!test->verified) {
+        node_task_after(test->task,
+                        ppn_doubled(ppn_seconds(2), test->saves, ppn_seconds(SAVE_MAX_S)),
+                        save_progress);
+    } else if (test->outcome.code != PPN_OK) {
+        fail(test, &test->outcome);
+    } else {
+        test->event.verified_bytes = test->event.data_bytes;
+        on_removed(test, NULL);
+    }
+}
+
+/* A task cannot end while its step is being stored. That step then finds the outcome. */
+static void on_verified(void *context, const struct ppn_failure *failure)
+{
+    struct test *test = context;
+
+    test->verified = true;
+    if (failure != NULL)
+        test->outcome = *failure;
+    if (!node_task_storing(test->task))
+        continue_verification(test);
 }
 
 static void verify(struct test *test)
 {
-    test->verification = (struct node_restore_fetch){.backups = test->tests->backups,
-                                                     .place = test->repo.location.text,
-                                                     .backup = test->snapshot,
-                                                     .task = test->task,
-                                                     .context = test,
-                                                     .done = on_verified};
-    node_restore_fetch_begin(&test->verification);
+    if (!test->verification.active && !test->verified) {
+        test->verification = (struct node_restore_fetch){
+            .backups = test->tests->backups,
+            .place = test->repo.location.text,
+            .backup = test->snapshot,
+            .verify_only = true,
+            .done_bytes = ppn_json_count(saved_verification(test), "done_bytes"),
+            .total_bytes = test->event.data_bytes,
+            .task = test->task,
+            .context = test,
+            .done = on_verified};
+        node_restore_fetch_begin(&test->verification);
+    }
+    continue_verification(test);
 }
 
 static void fetch(void *work)
@@ -434,6 +527,7 @@ static void on_listed(void *context, const struct node_restic_result *result,
     }
     memcpy(test->snapshot, newest->id, sizeof(test->snapshot));
     memcpy(test->event.snapshot, newest->id, REPORT_SNAPSHOT_TEXT - 1);
+    node_backup_pin(test->tests->backups, &test->pin, test->snapshot);
     test->job =
         node_restic_describe(node_backups_restics(test->tests->backups), &request, test->snapshot);
     if (test->job == NULL)
@@ -471,11 +565,26 @@ static bool open_test(void *work, struct node_task *task, void *tests)
     (void)!ppn_request_id_parse(node_task_state_text(task, "vm"), &test->event.vm);
     if (!node_task_resumed(task))
         return true;
-    /* The test does not go on, because it may be what brought the machine down. */
-    node_restore_publish(test->tests->backups);
+
     test->arrival = vm_arrival_find(test->flows->host, node_task_id(task));
+    if (load_verification(test))
+        return true;
+
+    /* The boot is not repeated, because it may be what brought the machine down. */
+    node_backup_publish_pins(test->tests->backups);
     fail(test, &PPN_FAILURE(PPN_ERROR_BUSY, "ppn-node was restarted; try again"));
     return false;
+}
+
+/* A verification continues even if its position cannot be stored. */
+static void on_store_failed(void *work, const struct ppn_failure *failure)
+{
+    struct test *test = work;
+
+    if (test->booted && failure->code != PPN_ERROR_CANCELLED)
+        verify(test);
+    else
+        fail(test, failure);
 }
 
 static void cancel_test(void *work)
@@ -491,7 +600,7 @@ static const struct node_task_kind kind = {.name = NODE_RESTORE_TEST_KIND,
                                            .step_count = STEPS,
                                            .work_size = sizeof(struct test),
                                            .open_work = open_test,
-                                           .on_failure = fail,
+                                           .on_failure = on_store_failed,
                                            .on_cancel = cancel_test,
                                            .close_work = close_test};
 

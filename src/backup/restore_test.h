@@ -13,13 +13,14 @@
  *
  * Invariants: the guest is in no list, has no address, and is emulated only if its VM may be. Its
  * memory and the space for its writes are reserved. When the task has ended, it has no process and
- * no files.
+ * no files. Retention keeps the backup throughout (pin.h).
  * Only a fault of the backup itself counts against the backup.
  *
  *   what fails                               then
  *   the backup is damaged, or does not boot  the test has failed
  *   the repository, the room, the key, QEMU  there is no verdict, and the schedule tries again
- *   the daemon or the power                  the next daemon removes the guest; nothing is reported */
+ *   the daemon or the power                  the next daemon removes the guest; nothing is reported
+ *   the same, during `verify`                it resumes at the last stored position */
 
 #include "backup/backup.h"
 #include "backup/core/backup_plan.h"

@@ -6,7 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/restore_fetch.h"
+#include "backup/pin.h"
+#include "backup/restore_cache.h"
 #include "backup/schedule_setting.h"
 #include "backup/verify_record.h"
 #include "base/log.h"
@@ -100,7 +101,8 @@ static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
                 .unix_ms = snapshot->unix_ms,
                 .pinned =
                     (tested[0] != '\0' && strncmp(snapshot->id, tested, strlen(tested)) == 0) ||
-                    node_restore_reads(retention->backups, snapshot->id),
+                    node_backup_is_pinned(retention->backups, snapshot->id) ||
+                    node_restore_cache_bytes(retention->backups, NULL, snapshot->id) > 0,
                 .damaged = node_verify_is_damaged(retention->backups, retention->event.repo,
                                                   snapshot->id, NULL),
                 .index = i};

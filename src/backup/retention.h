@@ -4,7 +4,7 @@
 /* Deletes the backups that the schedule's rule no longer keeps (backup/core/backup_keep.h), and prunes. It
  * touches only complete snapshots that this pool made of VMs that the schedule covers. So a removed
  * or excluded VM keeps all its backups, as do other pools and other users of the repository. The
- * last backup that passed a restore test stays too, and any that is being restored.
+ * last backup that passed a restore test stays too, and any that is being restored or tested.
  * Snapshots are forgotten by id.
  *
  * An app keeps all its backups while it reports an error, because the newer ones may have bad data.

@@ -164,6 +164,7 @@ static const struct api_field remote_job_fields[] = {
     {API_TEXT(struct remote_job_arguments, request.snapshot, "backup")},
     {API_BOOL(struct remote_job_arguments, request.accept_damage, "accept_damage")},
     {API_BOOL(struct remote_job_arguments, request.resumable, "resumable")},
+    {API_BOOL(struct remote_job_arguments, request.overlay, "overlay")},
     {API_NUMBER(struct remote_job_arguments, request.skip_pieces, "skip_pieces", UINT32_MAX)},
     API_FIELDS_END};
 

@@ -9,6 +9,7 @@
 
 #include "backup/phrase.h"
 #include "backup/restore.h"
+#include "backup/restore_cache.h"
 #include "base/features.h"
 #include "base/vm_fields.h"
 #include "clone/clone_key.h"
@@ -85,6 +86,12 @@ static void refuse(struct restore *restore, const struct ppn_failure *failure)
     free(restore);
 }
 
+static uint64_t reclaimable_on(void *context, const struct ppn_node_id *node)
+{
+    const struct restore *restore = context;
+    return node_restore_cache_bytes(restore->flows->backups, node, NULL);
+}
+
 static void on_name(void *context, const struct ppn_failure *failure)
 {
     struct restore *restore = context;
@@ -109,6 +116,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
     node_ownership_first(flows->pool, id, config->name, config->group, &flows->pool->identity.id,
                          &first);
     restore->order.assignment = first.assignment;
+    restore->order.reclaimable_bytes = reclaimable_on(restore, &flows->pool->identity.id);
     if (!restore->arguments.unique)
         node_restore_inherit(flows, &restore->hardware_id, &restore->order);
     if (node_sealed_check_copy(flows, restore->request, config, &cause) != PPN_OK ||
@@ -170,8 +178,8 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     return PPN_OK;
 }
 
-/* A machine that opens the repository itself needs no disk sent. An older machine comes last,
- * because it would drop the settings of failover. */
+/* A machine that already has part of the disk comes first, and then one that opens the repository
+ * itself. An older machine comes last, because it would drop the settings of failover. */
 static unsigned merit_of(void *context, const struct ppn_node_id *node)
 {
     const struct restore *restore = context;
@@ -186,6 +194,8 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
     struct ppn_failure unused;
     unsigned current =
         node_check_features(pool, node, PPN_FEATURE_RECOVERY, &unused) == PPN_OK ? 2 : 0;
+    if (node_restore_cache_bytes(restore->flows->backups, node, restore->arguments.backup) > 0)
+        current += 2;
     if (node_repository_check_runner(pool, &restore->repo, node, NULL) == PPN_OK)
         return current + 2;
     return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK ? current + 1
@@ -197,7 +207,7 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
 static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
 {
     const struct ppn_node_id *self = &restore->flows->pool->identity.id;
-    struct node_clone_wish wish = {restore, merit_of};
+    struct node_clone_wish wish = {restore, merit_of, reclaimable_on};
     *node = *self;
     if (api_request_asker(restore->request).local)
         (void)!node_clone_place(restore->flows, &restore->named.id, &restore->order, &wish, node,

@@ -205,7 +205,7 @@ static bool has_task(const struct node_schedule *schedule, const char *kind)
 }
 
 /* Backups normally begin one at a time. During a long first backup, all that are due join the queue,
- * so that they run together after its current slice. */
+ * so that they run together after its current slice. Retention and restore tests continue too. */
 static bool is_busy(const struct node_schedule *schedule)
 {
     if (has_task(schedule, NODE_BACKUP_KIND) && !node_backups_slicing(schedule->backups))
@@ -378,13 +378,11 @@ static void work(struct node_schedule *schedule)
     if (runs) {
         if (back_up(schedule, now))
             return;
-        if (may_thin && !has_task(schedule, NODE_BACKUP_KIND) &&
-            is_over(schedule, &schedule->retention_wait))
+        if (may_thin && is_over(schedule, &schedule->retention_wait))
             node_retention_work(&schedule->retention, &schedule->repo, &schedule->setting.plan, now,
                                 schedule->full);
     }
-    if (is_first && schedule->retention.job == NULL && !has_task(schedule, NODE_BACKUP_KIND) &&
-        !has_task(schedule, NODE_RESTORE_TEST_KIND))
+    if (is_first && schedule->retention.job == NULL && !has_task(schedule, NODE_RESTORE_TEST_KIND))
         test_restores(schedule, now);
 }
 

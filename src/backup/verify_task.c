@@ -146,7 +146,8 @@ static void on_slice(void *context, const struct node_restic_result *result,
 static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
     const struct verification *work = context;
-    node_task_progress(work->task, done_bytes, total_bytes > done_bytes ? total_bytes : done_bytes);
+    node_task_progress_timed(work->task, done_bytes,
+                             total_bytes > done_bytes ? total_bytes : done_bytes);
 }
 
 /* A share continues from the record, so that a failed task does not spend the week's limit twice. */

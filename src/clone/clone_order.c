@@ -7,6 +7,7 @@
 
 #include "base/advice_json.h"
 #include "base/features.h"
+#include "base/space.h"
 #include "clone/clone_key.h"
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
@@ -34,6 +35,8 @@ static const struct ppn_field order_rows[] = {
     {ORDER(stopped, "stopped", BOOL)},
     {PPN_FIELD(struct node_clone_order, accept_damage, "accept_damage", BOOL),
      .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
+    {PPN_FIELD(struct node_clone_order, reclaimable_bytes, "reclaimable_bytes", SIZE),
+     .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL, .max = INT64_MAX},
     {PPN_FIELD(struct node_clone_order, raw, "raw", BOOL),
      .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
@@ -91,10 +94,10 @@ void node_clone_explain(const struct node_task *task, const char *node,
     if (cause->code == PPN_ERROR_CANCELLED)
         (void)ppn_fail(failure, cause->code, "the %s of %s was cancelled", kind, subject);
     else if (cause->code == PPN_ERROR_NO_SPACE)
-        (void)ppn_fail(failure, cause->code,
-                       "the %s of %s failed: the disk of %s is too full for a copy. Move a VM "
-                       "away from there, or use another machine",
-                       kind, subject, node);
+        (void)ppn_fail_with(failure, cause->code, ppn_space_advice(node),
+                            "the %s of %s failed: the disk of %s is too full for a copy. Move a VM "
+                            "away from there, or use another machine; see {next}",
+                            kind, subject, node);
     else
         (void)ppn_fail_with(failure, cause->code, cause->advice, "the %s of %s failed: %s", kind,
                             subject, cause->text);
@@ -210,9 +213,13 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
     enum ppn_error error = PPN_OK;
     memcpy(&request.seed, &id->bytes[PPN_REQUEST_ID_SIZE - sizeof(request.seed)],
            sizeof(request.seed));
-    for (size_t i = 0; rows != NULL && i < count; i++)
-        if (order->stopped && nodes[i].load != NULL) /* the view owns this load */
-            node_placement_as_if_idle((struct ppn_load *)nodes[i].load);
+    for (size_t i = 0; rows != NULL && i < count; i++) {
+        struct ppn_load *load = (struct ppn_load *)nodes[i].load; /* the view owns it */
+        if (load != NULL && order->stopped)
+            node_placement_as_if_idle(load);
+        if (load != NULL && wish != NULL)
+            load->disk_free_bytes += wish->reclaimable_bytes(wish->context, &nodes[i].id);
+    }
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -247,6 +254,7 @@ static bool has_room(const struct node_flows *flows, const struct ppn_request_id
     uint64_t unused = vm_host_disk_free(flows->host);
     if (unused < load.disk_free_bytes)
         load.disk_free_bytes = unused;
+    load.disk_free_bytes += order->reclaimable_bytes;
     if (order->stopped)
         node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {

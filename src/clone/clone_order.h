@@ -19,6 +19,7 @@ struct node_clone_order {
     enum ppn_isolation isolation;
     bool stopped;
     bool accept_damage;
+    uint64_t reclaimable_bytes; /* counts as free, since a restore reuses or deletes these files */
     bool raw; /* an import of a disk's raw bytes, whose manifest has only their number */
     /* For a restore: its source, and the ports that the original published ("80:8080/tcp
      * example.org"). */
@@ -49,6 +50,7 @@ json_t *node_clone_result(const struct node_clone_order *order, const char *node
 struct node_clone_wish {
     void *context;
     unsigned (*merit)(void *context, const struct ppn_node_id *node);
+    uint64_t (*reclaimable_bytes)(void *context, const struct ppn_node_id *node);
 };
 
 /* On the node that is asked: chooses the node for an import or a restore. `wish` may be NULL.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/space.h"
 
+#include "backup/restore_cache.h"
 #include "node/images/images.h"
 #include "node/pool/flows.h"
 #include "node/vms/own_vms.h"
@@ -44,5 +45,8 @@ struct ppn_space node_space(const struct node_flows *flows, uint64_t reserved_by
     add_images(node_images_store(flows->images), host, &space);
     if (flows->replicas != NULL)
         add_replicas(node_replicas_store(flows->replicas), &space);
+    if (flows->backups != NULL)
+        space.bytes[PPN_SPACE_VMS] +=
+            node_restore_cache_bytes(flows->backups, &flows->pool->identity.id, NULL);
     return space;
 }

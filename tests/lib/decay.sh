@@ -76,5 +76,15 @@ bad_sector() { # FILE PLACE [permanent]
     drop_cache "$1"
 }
 
+# Makes a folder's first block unreadable. The kernel still finds the files whose names it has cached.
+bad_folder() { # FOLDER
+    local disk block
+    disk=$worn_disks/$(stat -Lc %d "$1")
+    fsfreeze --freeze "$1" && fsfreeze --unfreeze "$1" || fail "cannot empty the journal"
+    block=$(debugfs -R "bmap <$(stat -Lc %i "$1")> 0" "$disk/medium" 2>/dev/null)
+    : >"$disk/bad/$((block * 4096))"
+    blockdev --flushbufs "$(findmnt -no SOURCE -T "$1" | tail -n 1)"
+}
+
 cure_sectors() { rm -f "$worn_disks/$(stat -Lc %d "$1")"/bad/*; } # PATH: all of the disk that it is on
 is_readable() { drop_cache "$1" && cat "$1" >/dev/null 2>&1; }    # FILE

@@ -96,6 +96,7 @@ static const struct {
 static enum ppn_error obey(struct restic_job *job)
 {
     job->node = restic_job_text(job, "node");
+    job->accept_damage = restic_job_flag(job, "accept_damage");
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
         if (strcmp(verbs[i].name, restic_job_text(job, "verb")) == 0 &&
             restic_repository_read(json_object_get(job->order, "place"), &job->repo))

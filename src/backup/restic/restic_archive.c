@@ -3,19 +3,14 @@
 
 #include <stdio.h>
 
+#include "backup/core/backup_restore.h"
 #include "backup/restic/restic_source.h"
 #include "base/json.h"
 #include "base/number.h"
 #include "os/os_clock.h"
 #include "os/os_file.h"
 
-enum {
-    TAR_SIZE_AT = 124,
-    /* An interruption loses one batch, and each batch from a server costs a run of restic. */
-    FIRST_BATCH = 32,
-    BATCH_SHORT_S = 60,
-    BATCH_LONG_S = 150
-};
+enum { TAR_SIZE_AT = 124 };
 
 struct archive {
     int socket;
@@ -60,7 +55,7 @@ static enum ppn_error send_piece(struct archive *archive, uint32_t number, size_
 static enum ppn_error skip(struct archive *archive, uint32_t first)
 {
     const struct restic_source *source = &archive->source;
-    bool sends_names = restic_job_flag(source->job, "accept_damage");
+    bool sends_names = source->job->accept_damage;
     enum ppn_error error = PPN_OK;
 
     for (uint32_t folder = 0; error == PPN_OK && folder < sizeof(source->lost_folders); folder++)
@@ -89,7 +84,7 @@ static enum ppn_error send_batch(struct archive *archive, uint32_t most)
         error = restic_source_read(source, numbers[i], archive->bytes);
         if (error == PPN_OK)
             error = send_piece(archive, numbers[i], restic_piece_size(numbers[i]));
-        else if (error == PPN_ERROR_CORRUPT && restic_job_flag(source->job, "accept_damage"))
+        else if (error == PPN_ERROR_CORRUPT && source->job->accept_damage)
             error = send_piece(archive, numbers[i], 0);
     }
     return error;
@@ -98,7 +93,7 @@ static enum ppn_error send_batch(struct archive *archive, uint32_t most)
 static enum ppn_error send_batches(struct archive *archive)
 {
     enum ppn_error error = PPN_OK;
-    uint32_t size = FIRST_BATCH;
+    uint32_t size = BACKUP_RESTORE_FIRST_BATCH;
 
     while (error == PPN_OK && restic_pieces_next(&archive->source.pieces, &archive->next)) {
         struct ppn_instant began = os_clock_monotonic();
@@ -108,10 +103,7 @@ static enum ppn_error send_batches(struct archive *archive)
             error = send_batch(archive, size);
 
         int64_t took_s = ppn_to_ms(ppn_between(began, os_clock_monotonic())) / 1000;
-        if (took_s < BATCH_SHORT_S)
-            size *= 2;
-        else if (took_s > BATCH_LONG_S && size > FIRST_BATCH)
-            size /= 2;
+        size = backup_restore_next_batch(size, took_s);
     }
     return error;
 }

@@ -466,8 +466,7 @@ enum ppn_error restic_local_failure(struct restic_job *job, const char *what)
 enum ppn_error restic_job_damaged(struct restic_job *job, const char *why)
 {
     struct ppn_advice advice = PPN_NEXT(VERIFY_BACKUPS);
-    bool has_rest =
-        !restic_job_flag(job, "accept_damage") && json_object_get(job->answer, "manifest") != NULL;
+    bool has_rest = !job->accept_damage && json_object_get(job->answer, "manifest") != NULL;
     if (has_rest)
         advice.other = PPN_NEXT(RESTORE_READABLE).next;
     return ppn_fail_with(&job->failure, PPN_ERROR_CORRUPT, advice,

@@ -134,6 +134,8 @@ static const struct pattern {
     PATTERN(DAMAGED, "too short", .also = "(<data/"),
     PATTERN(DAMAGED, "EOF", .also = "(<data/", .only_folder = true),
     PATTERN(DAMAGED, "input/output error", .also = "Load(<", .only_folder = true),
+    PATTERN(DAMAGED, "structure needs cleaning", .also = "Load(<", .only_folder = true),
+    PATTERN(DAMAGED, "bad message", .also = "Load(<", .only_folder = true),
     PATTERN(UNKNOWN, ") failed: "),
     PATTERN(DAMAGED, "not found in "),
     PATTERN(DAMAGED, "is damaged"),

@@ -39,11 +39,6 @@ struct fetch {
     struct restic_gaps gaps;
 };
 
-static bool accepts_damage(const struct restic_job *job)
-{
-    return restic_job_flag(job, "accept_damage");
-}
-
 static enum ppn_error take_manifest(struct restic_job *job, struct ppn_slice text)
 {
     json_t *manifest = json_loadb((const char *)text.data, text.size, 0, NULL);
@@ -170,7 +165,7 @@ static bool is_complete(const struct fetch *fetch)
 {
     const struct restic_job *job = fetch->job;
 
-    if (fetch->skips && !accepts_damage(job))
+    if (fetch->skips && !job->accept_damage)
         return fetch->taken == fetch->count || restic_job_flag(job, "overlay");
     return fetch->gaps.unnamed ||
            restic_pieces_match(&fetch->pieces,
@@ -250,7 +245,7 @@ static enum ppn_error take_file(struct fetch *fetch, const char *path, size_t si
             return take_earlier_piece(fetch, path, number);
     }
 
-    if (size == 0 && accepts_damage(fetch->job)) {
+    if (size == 0 && fetch->job->accept_damage) {
         restic_gaps_add(&fetch->gaps, path);
         return PPN_OK;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "backup/restic/restic_objects.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -86,12 +87,37 @@ static enum ppn_error change(struct restic_job *job, const struct restic_transfe
     return done ? PPN_OK : cannot(job, "write", path, job->words);
 }
 
+/* Whether a system call in a folder failed because of a bad sector or corrupt metadata. A disk that was
+ * unplugged gives the same errors, so they count only while the file "config" is still readable from
+ * the medium. If this returns false, the job has failed. */
+static bool is_damage(struct restic_job *job, const char *path, int error)
+{
+    if (error != EIO && error != EUCLEAN && error != EBADMSG) {
+        (void)cannot(job, "read", path, strerror(error));
+        return false;
+    }
+
+    uint8_t byte;
+    int fd = openat(job->folder, "config", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    bool attached = fd >= 0 && read(fd, &byte, 1) == 1;
+    os_close(&fd);
+
+    if (!attached)
+        (void)ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
+                       "%s is no longer readable. Check the disk and its cable",
+                       job->repo.location.text);
+    return attached;
+}
+
 /* ---- listing ---- */
 
 struct listing {
     struct restic_job *job;
     struct restic_bytes *objects;
     enum restic_object_type type;
+    bool incomplete;
 };
 
 static void add(const struct listing *listing, const struct restic_object *object)
@@ -123,33 +149,51 @@ bool restic_object_parse(struct ppn_slice line, unsigned size_word, struct resti
     return restic_id_valid(id) && ppn_unhex(id, object->id.bytes, sizeof(object->id)) == PPN_OK;
 }
 
-static bool add_name(void *context, const char *name)
+bool restic_object_find(struct restic_job *job, struct restic_object *object, bool *unreadable)
 {
-    const struct listing *listing = context;
-    struct restic_object object = {.type = listing->type};
     char path[RESTIC_OBJECT_PATH];
     struct stat about;
-    if (ppn_unhex(name, object.id.bytes, sizeof(object.id)) != PPN_OK)
-        return true;
 
-    restic_object_path(&object, path);
-    if (fstatat(listing->job->folder, path, &about, 0) == 0) {
-        object.size = (uint64_t)about.st_size;
-        add(listing, &object);
-    } else if (errno != ENOENT) {
-        (void)cannot(listing->job, "read", path, strerror(errno));
+    restic_object_path(object, path);
+    if (fstatat(job->folder, path, &about, 0) != 0) {
+        *unreadable |= errno != ENOENT && is_damage(job, path, errno);
+        return false;
     }
-    return listing->job->failure.code == PPN_OK;
+
+    object->size = (uint64_t)about.st_size;
+    return true;
 }
 
+static void add_name(struct listing *listing, const char *name)
+{
+    struct restic_object object = {.type = listing->type};
+
+    if (ppn_unhex(name, object.id.bytes, sizeof(object.id)) == PPN_OK &&
+        restic_object_find(listing->job, &object, &listing->incomplete))
+        add(listing, &object);
+}
+
+/* os_directory_each would hide the errno, which tells damage from other failures. */
 static void list_folder(struct listing *listing, const char *folder)
 {
     char full[PATH_TEXT];
-    enum ppn_error error =
-        os_directory_each(full_path(listing->job, folder, full), add_name, listing, NULL);
+    DIR *directory = opendir(full_path(listing->job, folder, full));
+    int error = directory == NULL ? errno : 0;
 
-    if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
-        (void)cannot(listing->job, "list", folder, "the folder is unreadable");
+    while (directory != NULL && listing->job->failure.code == PPN_OK) {
+        errno = 0;
+        const struct dirent *entry = readdir(directory);
+        if (entry == NULL) {
+            error = errno;
+            break;
+        }
+        add_name(listing, entry->d_name);
+    }
+
+    if (directory != NULL)
+        (void)closedir(directory);
+    if (error != 0 && error != ENOENT)
+        listing->incomplete |= is_damage(listing->job, folder, error);
 }
 
 static void list_server(const struct listing *listing, const char *script)
@@ -198,46 +242,56 @@ static void list_type(struct listing *listing)
         list_server(listing, script);
 }
 
-enum ppn_error restic_objects_list(struct restic_job *job, struct restic_bytes *objects)
+enum ppn_error restic_objects_list(struct restic_job *job, struct restic_bytes *objects,
+                                   bool *incomplete)
 {
-    struct listing listing = {job, objects, RESTIC_SNAPSHOT_FILE};
+    struct listing listing = {job, objects, RESTIC_SNAPSHOT_FILE, false};
 
     for (; job->failure.code == PPN_OK && listing.type <= RESTIC_PACK_FILE; listing.type++)
         list_type(&listing);
+
+    *incomplete = listing.incomplete;
     return job->failure.code;
 }
 
 /* ---- reading ---- */
 
-/* After an error it reads single sectors without readahead, so that a bad one hides no good ones. */
-static int read_around_errors(int fd, uint64_t offset, uint8_t *into, size_t size)
+/* Reads without readahead, so that a bad sector hides no good ones. Returns 0 or the last errno. */
+static int read_sectors(int fd, uint64_t offset, const struct restic_bytes *bytes)
 {
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    if (pread(fd, into, size, (off_t)offset) == (ssize_t)size)
-        return 0;
+    int error = 0;
 
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
-    memset(into, 0, size);
-    for (size_t done = 0, part; done < size; done += part) {
-        part = ppn_min(size - done, SECTOR_BYTES - (offset + done) % SECTOR_BYTES);
-        if (pread(fd, into + done, part, (off_t)(offset + done)) < 0 && errno != EIO)
-            return errno;
+    for (size_t done = 0, part; done < bytes->size; done += part) {
+        part = ppn_min(bytes->size - done, SECTOR_BYTES - (offset + done) % SECTOR_BYTES);
+        if (pread(fd, bytes->data + done, part, (off_t)(offset + done)) < 0)
+            error = errno;
     }
-    return 0;
+    return error;
 }
 
+/* A sector is given up only if it fails twice, and the disk answers after each failure. */
 static enum ppn_error read_folder(struct restic_job *job, const char *path, uint64_t offset,
                                   struct restic_bytes *bytes)
 {
     int fd = openat(job->folder, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0)
-        return cannot(job, "read", path, strerror(errno));
+    if (fd >= 0)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 
-    int error = read_around_errors(fd, offset, bytes->data, bytes->size);
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    close(fd);
-    return error == 0 ? PPN_OK : cannot(job, "read", path, strerror(error));
+    /* A read that reaches a bad sector is short, and sets no errno. */
+    ssize_t size = fd >= 0 ? pread(fd, bytes->data, bytes->size, (off_t)offset) : -1;
+    if (size != (ssize_t)bytes->size && is_damage(job, path, size < 0 ? errno : EIO)) {
+        memset(bytes->data, 0, bytes->size);
+        int error = fd >= 0 ? read_sectors(fd, offset, bytes) : 0;
+        if (error != 0)
+            (void)is_damage(job, path, error);
+    }
+
+    if (fd >= 0)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    os_close(&fd);
+    return job->failure.code;
 }
 
 /* Only the server's own report of a read error counts. sftp and rclone give it only as text. */

@@ -32,8 +32,13 @@ void restic_object_path(const struct restic_object *object, char path[static RES
 /* Reads the id at the end of a line of a listing, and the size in its word number `size_word`. */
 bool restic_object_parse(struct ppn_slice line, unsigned size_word, struct restic_object *object);
 
-/* Appends a struct restic_object to `objects` for each snapshot, index and pack. */
-enum ppn_error restic_objects_list(struct restic_job *job, struct restic_bytes *objects) PPN_CHECK;
+/* Appends a struct restic_object to `objects` for each snapshot, index and pack. The list is
+ * `incomplete` if damage to a folder's file system hides some of them. */
+enum ppn_error restic_objects_list(struct restic_job *job, struct restic_bytes *objects,
+                                   bool *incomplete) PPN_CHECK;
+/* In a folder only: looks up an object by its type and id, and sets its size. Returns false if it is
+ * missing, if the job has failed, or if damage hides it, which also sets `unreadable`. */
+bool restic_object_find(struct restic_job *job, struct restic_object *object, bool *unreadable);
 /* Replaces `bytes` with the object, read from the medium. Unreadable sectors become zeros, which
  * no checksum accepts. Any other failure, such as a lost connection, is an error. */
 enum ppn_error restic_object_read(struct restic_job *job, const struct restic_object *object,

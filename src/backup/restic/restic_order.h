@@ -73,6 +73,7 @@ struct restic_job {
     json_t *answer;
     struct restic_repository repo;
     const char *node;
+    bool accept_damage;
     int work;                /* WORK/KEY; the current folder, except while a tree is stored */
     int folder;              /* of the repository; -1 if that is on a server */
     int files[RESTIC_FILES]; /* -1: the order does not name it */

@@ -144,8 +144,9 @@ bool restic_reader_blob(struct restic_reader *reader, const json_t *id, struct r
 
     while (restic_reader_ok(reader) && (entry = restic_reader_entry(reader, id)) != NULL) {
         struct ppn_slice sealed = load_sealed(reader, entry);
-        if (restic_reader_ok(reader) &&
-            restic_blob_open(&reader->secret, &entry->blob, sealed, plain))
+        if (!restic_reader_ok(reader))
+            break;
+        if (restic_blob_open(&reader->secret, &entry->blob, sealed, plain))
             return true;
 
         entry->damaged = reader->objects[entry->pack].suspect = true;
@@ -237,18 +238,51 @@ static void unload(struct restic_reader *reader)
     *reader = (struct restic_reader){.job = reader->job, .secret = reader->secret};
 }
 
+/* Sorts the objects, and drops duplicates. */
+static void set_objects(struct restic_reader *reader, const struct restic_bytes *list)
+{
+    struct restic_object *objects = (void *)list->data;
+    size_t count = list->size / sizeof(*objects);
+    if (count > 0)
+        qsort(objects, count, sizeof(*objects), by_id);
+
+    reader->objects = objects;
+    reader->object_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || by_id(&objects[i - 1], &objects[i]) != 0)
+            objects[reader->object_count++] = objects[i];
+}
+
+/* One bad block ends the listing of a folder, but most of its packs can still be opened by name. */
+static void add_hidden_packs(struct restic_reader *reader, struct restic_bytes *list)
+{
+    for (size_t i = 0, count = list->size / sizeof(struct restic_object); i < count; i++) {
+        struct restic_object object;
+        memcpy(&object, list->data + i * sizeof(object), sizeof(object));
+        if (object.type != RESTIC_INDEX_FILE)
+            continue;
+
+        json_auto_t *index = restic_reader_document(reader, &object);
+        const json_t *packs = json_object_get(index, "packs");
+        for (size_t k = 0; k < json_array_size(packs) && restic_reader_ok(reader); k++) {
+            struct restic_object pack = {.type = RESTIC_PACK_FILE};
+            if (restic_hash_read(json_object_get(json_array_get(packs, k), "id"), &pack.id) &&
+                restic_object_find(reader->job, &pack, &reader->incomplete))
+                memcpy(restic_bytes_grow(list, sizeof(pack)), &pack, sizeof(pack));
+        }
+    }
+}
+
 bool restic_reader_load(struct restic_reader *reader)
 {
     struct restic_bytes objects = {0};
 
     unload(reader);
-    enum ppn_error error = restic_objects_list(reader->job, &objects);
-    reader->objects = (void *)objects.data;
-    reader->object_count = objects.size / sizeof(*reader->objects);
-    if (error != PPN_OK || reader->object_count == 0)
-        return error == PPN_OK;
+    if (restic_objects_list(reader->job, &objects, &reader->incomplete) == PPN_OK &&
+        reader->incomplete)
+        add_hidden_packs(reader, &objects);
+    set_objects(reader, &objects);
 
-    qsort(reader->objects, reader->object_count, sizeof(*reader->objects), by_id);
     load_index(reader);
     for (size_t i = 0; i < reader->object_count; i++)
         reader->unindexed_packs +=

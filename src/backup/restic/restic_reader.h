@@ -28,6 +28,7 @@ struct restic_reader {
     struct restic_object *objects; /* both are sorted by id */
     struct restic_entry *entries;
     size_t object_count, entry_count;
+    bool incomplete;      /* a damaged file system may hide further objects */
     size_t missing_packs; /* indexed, but not there */
     size_t
         unindexed_packs; /* the reverse, as after an interrupted backup or the loss of an index */

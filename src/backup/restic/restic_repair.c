@@ -32,7 +32,8 @@ enum ppn_error restic_pack_store(const struct restic_reader *reader, struct rest
 
 static bool may_write(const struct restic_repair *repair)
 {
-    return restic_reader_ok(&repair->reader) && repair->obstacle.code == PPN_OK;
+    return restic_reader_ok(&repair->reader) && !repair->reader.incomplete &&
+           repair->obstacle.code == PPN_OK;
 }
 
 /* Takes the result of a write. A failure ends the repairs, but not the job. */
@@ -168,6 +169,12 @@ bool restic_repair_settle(struct restic_repair *repair)
     repair->damaged_files += (uint32_t)reader->missing_packs;
     repair->stale_index |= reader->missing_packs > 0;
     reader->missing_packs = 0;
+    if (reader->incomplete) {
+        repair->damaged_files += repair->damaged_files == 0;
+        (void)ppn_fail(&repair->obstacle, PPN_ERROR_IO,
+                       "parts of its file system are unreadable. Keep this disk for restores, and "
+                       "back up to a new one");
+    }
     if (!may_write(repair) || !(repair->stale_index || misread))
         return false;
 

@@ -19,6 +19,7 @@
  *   what fails                        then
  *   a read, except by a bad sector    the job fails, and nothing is called damaged
  *   a write                           repairs stop, but the job still reports the affected backups
+ *   an inode or a folder              likewise, since restic cannot index what it cannot list
  *   the process, before quarantining  the pack is found again; a prune removes duplicate blobs
  *   the process, afterwards           the index names a missing pack, and the next job rebuilds it */
 

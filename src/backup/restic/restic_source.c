@@ -184,8 +184,11 @@ static enum ppn_error read_directly(struct restic_source *source, uint32_t numbe
     char path[RESTIC_PIECE_PATH];
     if (read_blobs(source, number, bytes))
         return PPN_OK;
+    if (job->folder >= 0 && job->failure.code == PPN_ERROR_UNREACHABLE)
+        return job->failure.code;
 
-    /* Loading is slow, so a folder is examined again only at the 1st, 2nd, 4th... loss. */
+    /* The index may have been loaded during a prune. Loading is slow, so that is ruled out only at the
+     * 1st, 2nd, 4th... loss. A pack that a later prune has moved gives an error, and not a loss. */
     source->losses++;
     bool reloads = !restic_reader_ok(&source->reader) ||
                    (job->folder >= 0 && (source->losses & (source->losses - 1)) == 0);
@@ -215,12 +218,11 @@ static int by_pack(const void *one, const void *other, void *source)
 
 enum ppn_error restic_source_open(struct restic_source *source, struct restic_job *job)
 {
-    bool accepts_damage = restic_job_flag(job, "accept_damage");
     source->job = job;
-    source->direct = job->folder >= 0 || accepts_damage;
+    source->direct = job->folder >= 0 || job->accept_damage;
 
     /* The reader must list every pack, whereas restic opens only those that this backup uses. */
-    if (source->direct && load(source) == PPN_ERROR_IO && !accepts_damage) {
+    if (source->direct && load(source) == PPN_ERROR_IO && !job->accept_damage) {
         restic_reader_close(&source->reader);
         source->direct = false;
     }
@@ -230,7 +232,7 @@ enum ppn_error restic_source_open(struct restic_source *source, struct restic_jo
     bool complete = restic_pieces_match(
         &source->pieces, ppn_json_text(json_object_get(job->answer, "manifest"), "sums"),
         &source->count);
-    if (!complete && !(accepts_damage && source->has_lost_folder))
+    if (!complete && !(job->accept_damage && source->has_lost_folder))
         return restic_job_damaged(job, "pieces are missing");
     return PPN_OK;
 }

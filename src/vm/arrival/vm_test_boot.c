@@ -262,7 +262,6 @@ enum ppn_error vm_test_boot_begin(struct vm_arrival *arrival,
         .clock = os_now(loop),
         .sampled = os_now(loop),
         .config = *config};
-    vm_test_boot_reserve(arrival); /* taking the disk has reset it */
     test->verdict.app = arrival->expected.record.config.demand.app.name[0] != '\0';
     enum ppn_error error = test->directory_fd < 0
                                ? ppn_fail(failure, os_errno(errno), "its folder cannot be opened")

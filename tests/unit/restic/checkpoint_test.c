@@ -3,8 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "backup/restic/restic_checkpoint.h"
-#include "backup/restic/restic_pieces.h"
+#include "../../support/checkpoint.h"
 
 #define DISK_BYTES (UINT64_C(4) << 30)
 
@@ -99,4 +98,29 @@ Test(restic_checkpoint, a_damaged_or_foreign_checkpoint_starts_over)
         cr_assert_eq(lseek(fd, 0, SEEK_END), 0);
         close(fd);
     }
+}
+
+Test(restic_checkpoint, any_fields_give_a_plausible_file_or_an_empty_one)
+{
+    static uint64_t draws[1000][4];
+    unsigned accepted = 0;
+    randombytes_buf_deterministic(draws, sizeof(draws), (const uint8_t[randombytes_SEEDBYTES]){1});
+
+    /* The shifts make small numbers as likely as large ones. */
+    for (size_t i = 0; i < sizeof(draws) / sizeof(draws[0]); i++) {
+        const uint64_t *draw = draws[i];
+        uint8_t record[CHECKPOINT_BYTES];
+        struct ppn_writer out = ppn_writer(record, sizeof(record));
+        uint32_t version = draw[0] % 8 == 0 ? 2 : 1;
+
+        ppn_write_u32(&out, version);
+        ppn_write_u32(&out, (uint32_t)(draw[1] >> (48 + draw[1] % 16)));
+        ppn_write_u32(&out, (uint32_t)(draw[2] >> (48 + draw[2] % 16)));
+        ppn_write_u64(&out, draw[3] >> draw[3] % 64);
+
+        bool resumed = checkpoint_try(record, true);
+        cr_assert(!resumed || version == 1);
+        accepted += resumed;
+    }
+    cr_assert_gt(accepted, 10);
 }
