@@ -11,6 +11,7 @@
 #include "base/retry.h"
 #include "base/space.h"
 #include "base/step.h"
+#include "node/tasks/task_pause.h"
 #include "os/os_delete.h"
 #include "os/os_file.h"
 
@@ -76,6 +77,9 @@ static void end_attempt(struct node_restore_fetch *fetch, const struct ppn_failu
         fetch->noted = failure->code;
         note_interruption(fetch, failure);
     }
+    node_task_pause(fetch->task, failure->code == PPN_ERROR_NO_SPACE
+                                     ? "the machine needs more free disk space"
+                                     : failure->text);
     node_task_progress(fetch->task, fetch->done_bytes, fetch->total_bytes);
 
     fetch->io_errors += failure->code == PPN_ERROR_IO;
@@ -106,6 +110,7 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     fetch->under_way = true;
     fetch->failures = fetch->io_errors = 0;
     fetch->noted = PPN_OK;
+    node_task_pause(fetch->task, NULL);
 }
 
 static void on_fetched(void *context, const struct node_restic_result *result,
@@ -197,11 +202,8 @@ static void watch_queue(struct node_restore_fetch *fetch)
 
     fetch->under_way = true;
     fetch->advanced = now_of(fetch);
-    node_task_note(
-        fetch->task, "%s",
-        fetch->verify_only
-            ? "Another restore test is running. This one continues when that has finished."
-            : "Two other restores are running. This one is queued, and starts automatically.");
+    node_task_pause(fetch->task, fetch->verify_only ? "another restore test is running"
+                                                    : "two other restores are running");
 }
 
 static void on_timer(void *context)

@@ -92,6 +92,21 @@ static uint64_t reclaimable_on(void *context, const struct ppn_node_id *node)
     return node_restore_cache_bytes(restore->flows->backups, node, NULL);
 }
 
+/* A name that no listed VM has usually belongs to an earlier run of the same command. */
+static void explain_name(const struct node_flows *flows, const char *name,
+                         struct ppn_failure *failure)
+{
+    struct node_vm other;
+
+    if (node_vm_by_name(flows->directory, name, &other) == PPN_ERROR_NOT_FOUND)
+        (void)ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(LIST_TASKS),
+                            "a VM named %s is already being restored or created; see {next}", name);
+    else
+        (void)ppn_fail(
+            failure, PPN_ERROR_EXISTS,
+            "another VM is named %s, and a restore never replaces one; choose another name", name);
+}
+
 static void on_name(void *context, const struct ppn_failure *failure)
 {
     struct restore *restore = context;
@@ -103,10 +118,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
     struct ppn_vm_ownership first;
     struct ppn_failure cause;
     if (failure != NULL && failure->code == PPN_ERROR_EXISTS) {
-        (void)ppn_fail(&cause, failure->code,
-                       "another VM is named %s, and a restore never replaces one; choose another "
-                       "name",
-                       config->name);
+        explain_name(flows, config->name, &cause);
         failure = &cause;
     }
     if (failure != NULL || restore->request == NULL) {

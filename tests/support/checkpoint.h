@@ -9,6 +9,7 @@
 
 #include "backup/restic/restic_checkpoint.h"
 #include "backup/restic/restic_pieces.h"
+#include "base/assert.h"
 
 enum { CHECKPOINT_FIELD_BYTES = 20, CHECKPOINT_BYTES = 52, CHECKPOINT_DISK_PIECES = 4096 };
 

@@ -4,6 +4,7 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include "backup/restic/restic_gaps.h"
 #include "backup/restic/restic_pieces.h"
 #include "base/json.h"
+#include "base/space.h"
 #include "base/step.h"
 #include "os/os_file.h"
 #include "vm/stream/vm_stream_file.h"
@@ -157,7 +159,13 @@ static enum ppn_error begin_disk(struct fetch *fetch)
 
     report_progress(fetch);
     uint64_t fitting = (restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS) + fetch->taken;
-    return local_result(job, fitting < (uint64_t)fetch->count + TABLES_MIB ? ENOSPC : 0);
+    uint64_t needed = (uint64_t)fetch->count + TABLES_MIB;
+    if (fitting >= needed)
+        return PPN_OK;
+    return ppn_fail_with(&job->failure, PPN_ERROR_NO_SPACE, ppn_space_advice(job->node),
+                         "the disk of %s is too full to " RESTORE ": it needs at least %" PRIu64
+                         " MiB more; see {next}",
+                         job->node, needed - fitting);
 }
 
 /* A sender that skips pieces has compared their names with the manifest itself. */

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/step.h"
 #include "node/pool/pool.h"
+#include "node/tasks/task_pause.h"
 #include "node/tasks/tasks_internal.h"
 #include "os/os_clock.h"
 
@@ -217,8 +218,10 @@ static void apply_change(struct node_task *task)
     json_decref(task->record.data);
     task->record = record;
     task->stored = true;
-    if (new_step || node_task_finished(task))
+    if (new_step || node_task_finished(task)) {
         node_task_progress(task, 0, 0);
+        node_task_pause(task, NULL);
+    }
     drop_change(task);
     advance_soon(task);
     if (node_task_finished(task))
@@ -383,6 +386,14 @@ void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t to
     task->total_bytes = total_bytes;
     task->revision += task->estimate.remaining_s > 0;
     task->estimate = (struct task_estimate){0};
+}
+
+void node_task_pause(struct node_task *task, const char *reason)
+{
+    const char *text = reason != NULL ? reason : "";
+
+    task->revision += strcmp(task->pause, text) != 0;
+    task_text_copy(task->pause, sizeof(task->pause), text);
 }
 
 void node_task_progress_timed(struct node_task *task, uint64_t done_bytes, uint64_t total_bytes)

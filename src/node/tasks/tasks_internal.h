@@ -50,6 +50,7 @@ struct node_task {
     bool cancel_unwritten, cancel_told;
     uint64_t done_bytes, total_bytes;
     struct task_estimate estimate;
+    char pause[TASK_TEXT_MAX + 1]; /* task_pause.h */
     uint64_t revision;
     uint32_t asker_count;
     struct task_asker askers[TASK_ASKERS_MAX];

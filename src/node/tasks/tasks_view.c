@@ -208,6 +208,8 @@ json_t *node_task_json(const struct node_task *task)
     if (made && (task->done_bytes > 0 || task->total_bytes > 0))
         made = ppn_json_put(json, "done_bytes", bytes_json(task->done_bytes)) &&
                ppn_json_put(json, "total_bytes", bytes_json(task->total_bytes));
+    if (made && task->pause[0] != '\0')
+        made = ppn_json_put(json, "text", json_sprintf("Waiting: %s", task->pause));
     if (made && task->estimate.remaining_s > 0)
         made = ppn_json_put(json, "remaining_s", json_integer(task->estimate.remaining_s));
     if (made && node_task_finished(task) && task->record.data != NULL)

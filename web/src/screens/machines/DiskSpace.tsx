@@ -25,7 +25,7 @@ export function DiskSpace({ machine }: { machine: Machine }) {
       />
       <p class="hint">
         To free up space, delete unused images or removed VMs under Settings, or old snapshots on a VM's page. This does not affect the
-        current data of any VM.
+        current data of any VM. PPN keeps between 1 and 16 GiB of the free space unused.
       </p>
     </Card>
   );
