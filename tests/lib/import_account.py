@@ -57,7 +57,9 @@ def start(address="//127.0.0.2/archive", user="anna", password="secret"):
 
 def again(action="repeat", **fields):
     assert f"import-{action}" in status()["actions"], status()
+    warnings = jobs.problems()
     act(action, name=status()["name"], **fields)
+    same(jobs.problems(), warnings)
     worker.work([])
 
 

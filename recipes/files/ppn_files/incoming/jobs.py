@@ -31,6 +31,7 @@ def queue(job: Json, reread: bool = False, bin_outdated: bool = False, copy_miss
         raise Refused("not_found", str(away), "disk" if "disk" in job["source"] else "address") from None
 
     with contextlib.closing(journal.Journal(job["name"])) as rows:
+        job["was_incomplete"] = rows.count("failure IS NOT NULL") + rows.count("step IS NOT NULL") > 0
         rows.choose(bin_outdated, copy_missing)
     return {"message": "The import has started. People can keep working while it runs.", "job": job["name"]}
 
@@ -238,7 +239,10 @@ def status() -> Status:
 
 
 def is_incomplete(job: Json) -> bool:
-    """Tell whether a job has ended with differences. A damaged journal must not suppress the app's other problems."""
+    """Tell whether a job's last run left differences. A damaged journal must not hide the app's other problems."""
+    if job["state"] in worker.ACTIVE:
+        return bool(job.get("was_incomplete"))
+
     try:
         return bool(job["state"] == "stopped" or job["state"] == "done" and tally(job))
     except (sqlite3.Error, Refused):
@@ -255,7 +259,7 @@ def problems() -> list[Json]:
         found.append(("import-failed", "An import failed, so files are missing. See the app's page for the cause."))
     if any(map(is_incomplete, jobs)):
         found.append(("import-incomplete", "An import is incomplete. Keep the old NAS or disk until you have checked "
-                      "the differences on the app's page."))
+                      "the differences under Import files."))
     if any(job["cause"] == "room" for job in active):
         found.append(("import-no-room", "An import is waiting for disk space. It will resume when you grow the disk."))
     elif silent and (silent == active or any(job["cause"] for job in silent)):
