@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "fuzz.h"
 #include "wg/relay/mac1.h"
-#include "wg/relay/relay_vpn.h"
+#include "wg/relay/relay_internal.h"
 
 enum { SERVER_PORT = 1, HEADER = 3 };
 
@@ -24,12 +24,24 @@ static struct relay *relay_with_server(struct ppn_instant now)
     return relay;
 }
 
+/* A relay takes megabytes, so all inputs share one. */
+static struct relay *reset_relay(struct ppn_instant now)
+{
+    static struct relay *relay;
+    if (relay == NULL)
+        relay = relay_with_server(now);
+
+    memset(relay->vpn.sessions, 0, sizeof(relay->vpn.sessions));
+    memset(relay->vpn.drained, 0, sizeof(relay->vpn.drained));
+    return relay;
+}
+
 /* Each record is a source port, a segment size and a length, followed by the datagrams. Exactly one end
  * of a forwarded packet is the server, and the other has sent something. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct ppn_instant now = {0};
-    struct relay *relay = relay_with_server(now);
+    struct relay *relay = reset_relay(now);
     bool has_sent[UINT8_MAX + 1] = {[SERVER_PORT] = true};
 
     while (size > HEADER && data[1] > 0 && data[2] > 0 && data[2] <= size - HEADER) {
@@ -54,6 +66,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         data += HEADER + datagrams.bytes.size;
     }
 
-    relay_free(relay);
     return 0;
 }
