@@ -12,7 +12,7 @@ struct key {
     const char *name;
     enum type type;
     bool required, list;
-    bool rare;              /* a list that is not added if it is missing */
+    bool added;             /* after 0.4.0, so an older recipe may use its name for something else */
     const struct key *keys; /* of an OBJECT */
 };
 
@@ -21,27 +21,30 @@ struct key {
 #define MUST(key, kind)  {.name = (key), .type = (kind), .required = true}
 #define ONE(key, inner)  {.name = (key), .type = OBJECT, .keys = (inner)}
 #define LIST(key, inner) {.name = (key), .type = OBJECT, .keys = (inner), .list = true}
-#define RARE(key, inner) {.name = (key), .type = OBJECT, .keys = (inner), .list = true, .rare = true}
 #define WORDS(key)       {.name = (key), .type = WORD, .list = true}
+
+#define ADDED(key, kind)       {.name = (key), .type = (kind), .added = true}
+#define ADDED_ONE(key, inner)  {.name = (key), .type = OBJECT, .keys = (inner), .added = true}
+#define ADDED_LIST(key, inner) {.name = (key), .type = OBJECT, .keys = (inner), .list = true, .added = true}
 
 static const struct key
     fact_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("value", SCALAR), {0}},
     rights_keys[] = {MAY("*", WORD), {0}},
     entry_keys[] = {MUST("kind", WORD), MUST("name", TEXT), MAY("everyone", WORD), MAY("person", TEXT),
-                    ONE("rights", rights_keys), ONE("overrides", rights_keys),
+                    ONE("rights", rights_keys), ADDED_ONE("overrides", rights_keys),
                     LIST("facts", fact_keys), WORDS("actions"), {0}},
     choice_keys[] = {MUST("value", TEXT), MAY("label", TEXT), {0}},
     field_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("required", FLAG),
                     MAY("help", TEXT), MAY("default", SCALAR), LIST("choices", choice_keys),
-                    MAY("choose", FLAG), {0}},
+                    ADDED("choose", FLAG), {0}},
     action_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("help", TEXT), MAY("kind", WORD),
                      MAY("entry", FLAG), MAY("danger", FLAG), MAY("people", FLAG),
                      LIST("fields", field_keys), {0}},
     failure_keys[] = {MUST("path", TEXT), MAY("code", TEXT), MAY("message", TEXT), {0}},
-    job_keys[] = {MUST("name", TEXT), MUST("state", WORD), MAY("kind", WORD), MAY("label", TEXT), MAY("done", COUNT),
+    job_keys[] = {MUST("name", TEXT), MUST("state", WORD), MAY("label", TEXT), MAY("done", COUNT),
                   MAY("total", COUNT), MAY("unit", WORD), MAY("message", TEXT), LIST("facts", fact_keys),
                   MAY("failure_count", COUNT), LIST("failures", failure_keys), WORDS("actions"),
-                  MAY("note_count", COUNT), {0}},
+                  ADDED("kind", WORD), ADDED("note_count", COUNT), {0}},
     problem_keys[] = {MUST("code", WORD), MUST("severity", WORD), MUST("message", TEXT),
                       MAY("action", TEXT), {0}},
     status_keys[] = {LIST("facts", fact_keys), LIST("entries", entry_keys), LIST("actions", action_keys),
@@ -50,8 +53,8 @@ static const struct key
                    MAY("modified_unix_ms", COUNT), MAY("change", WORD), {0}},
     error_keys[] = {MAY("code", WORD), MUST("message", TEXT), MAY("field", TEXT), {0}},
     result_keys[] = {MAY("message", TEXT), ONE("error", error_keys), LIST("failures", failure_keys),
-                     RARE("notes", failure_keys), RARE("entries", entry_keys), RARE("files", file_keys),
-                     MAY("*", SCALAR), {0}};
+                     ADDED_LIST("notes", failure_keys), ADDED_LIST("entries", entry_keys),
+                     ADDED_LIST("files", file_keys), MAY("*", SCALAR), {0}};
 // clang-format on
 
 bool app_word_valid(const char *text)
@@ -102,18 +105,32 @@ static bool check_list(json_t *list, const struct key *key, const char **wrong)
     return good;
 }
 
-/* An unknown key is dropped, since the recipe may be newer than this node. */
+static const struct key *find_key(const struct key *key, const char *name)
+{
+    while (key->name != NULL && key->name[0] != '*' && strcmp(key->name, name) != 0)
+        key++;
+    return key;
+}
+
+static bool check_member(json_t *value, const struct key *key, const char **wrong)
+{
+    return (key->list ? check_list : check_value)(value, key, wrong);
+}
+
+/* An unknown key is dropped, since the recipe may be newer than this node. An added key whose value
+ * does not fit counts as unknown, as it did in 0.4.0. */
 static bool check_object(json_t *object, const struct key *keys, const char **wrong)
 {
     for (void *next, *at = json_object_iter(object); at != NULL; at = next) {
         const char *name = json_object_iter_key(at);
         json_t *value = json_object_iter_value(at);
-        const struct key *key = keys;
+        const struct key *key = find_key(keys, name);
         next = json_object_iter_next(object, at);
-        while (key->name != NULL && key->name[0] != '*' && strcmp(key->name, name) != 0)
-            key++;
+        if (key->added && !check_member(value, key, wrong))
+            key = find_key(key + 1, name);
+
         bool known = key->name != NULL && app_word_valid(name) && !json_is_null(value);
-        if (known && (key->list ? check_list : check_value)(value, key, wrong))
+        if (known && check_member(value, key, wrong))
             continue;
         if (known && key->name[0] != '*')
             return false;
@@ -121,7 +138,7 @@ static bool check_object(json_t *object, const struct key *keys, const char **wr
     }
     for (const struct key *key = keys; key->name != NULL; key++) {
         *wrong = key->name;
-        if (json_object_get(object, key->name) == NULL && !key->rare &&
+        if (json_object_get(object, key->name) == NULL && !key->added &&
             (key->required || (key->list && !ppn_json_put(object, key->name, json_array()))))
             return false;
     }

@@ -61,7 +61,20 @@ Test(answer, files_in_a_result_are_checked)
 
     cr_assert(json_equal(json_object_get(result, "files"), expected));
     cr_assert_null(json_object_get(result, "entries"));
-    cr_assert_null(app_result_read(input_string("{\"files\":[{\"name\":\"a\"}]}"), NULL));
+}
+
+Test(answer, an_older_recipe_may_use_the_names_of_added_keys)
+{
+    json_auto_t *result = app_result_read(
+        input_string("{\"files\":3,\"notes\":\"a\\n\",\"entries\":[{\"name\":\"a\"}]}"), NULL);
+    json_auto_t *expected = json_pack("{si ss s[]}", "files", 3, "notes", "a?", "failures");
+    cr_assert(json_equal(result, expected));
+
+    json_auto_t *status = app_status_read(
+        input_string("{\"jobs\":[{\"name\":\"a\",\"state\":\"done\",\"kind\":\"An export\"}]}"),
+        NULL);
+    const json_t *job = json_array_get(json_object_get(status, "jobs"), 0);
+    cr_assert(job != NULL && json_object_get(job, "kind") == NULL);
 }
 
 Test(answer, a_long_text_is_cut_and_a_long_list_is_refused)
