@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Iterator
 from typing import Any
 
 from . import address, common, convert, folders, people, recycle, scanners, scrub, sizes, store, versions, volume
@@ -48,14 +49,15 @@ def setup(_: list[str]) -> None:
     folders.setup()
 
 
-def problems() -> list[Json]:
-    """Return the problems of all modules."""
-    return [problem for find in offered("problems") for problem in find()]
+def problems() -> Iterator[Json]:
+    """Yield the problems one module at a time, so that an alarm is reported even if a later module fails or hangs."""
+    for find in offered("problems"):
+        yield from find()
 
 
 def status(_: list[str]) -> None:
     """Print the status of all modules."""
-    whole: Json = {"facts": [], "entries": [], "actions": [], "jobs": [], "problems": problems()}
+    whole: Json = {"facts": [], "entries": [], "actions": [], "jobs": [], "problems": list(problems())}
     for part in offered("status"):
         for key, items in part().items():
             whole[key] += items
@@ -73,7 +75,7 @@ def report(arguments: list[str]) -> None:
     if usage := volume.usage():
         print("usage", *usage)
     for problem in problems():
-        print("problem", problem["code"], problem["severity"], problem.get("brief", problem["message"]))
+        print("problem", problem["code"], problem["severity"], problem.get("brief", problem["message"]), flush=True)
 
 
 def run_action(name: str, person: str, text: bytes) -> Json:

@@ -158,7 +158,7 @@ def _scrub(progress: Json, bad_before: int) -> None:
     with common.lock("scrub-state"):
         common.save("damaged", files)
 
-    # A replaced file leaves its bad blocks in the versions for a while, which is no news.
+    # A replaced file leaves its bad blocks in the versions for a while, so only additional ones raise a warning.
     if not progress["bad"] or progress["bad"] > bad_before:
         _update(warns=progress["bad"] > 0 and not files)
     _update(progress=None, requested=False, finished=int(time.time()),

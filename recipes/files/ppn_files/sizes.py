@@ -2,7 +2,7 @@
 """Measures the folders and enforces their quotas, as the service files-sizes.
 
 All folders share one subvolume and one owner, so the kernel's quotas cannot tell them apart, and du counts them
-instead. Nothing is added to the path of a write. One thread counts all folders at leisure. The other watches the
+instead. Nothing is added to the path of a write. One thread slowly counts all folders. The other watches the
 volume's usage, and counts a folder as soon as enough was written to have filled it.
 
 Sizes are kept in /run and counted again after a restart. Restrictions are stored with the folders, so they persist.

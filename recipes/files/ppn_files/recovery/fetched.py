@@ -91,6 +91,8 @@ def unpack(stream: IO[bytes]) -> tuple[Path, int]:
         top = top or path
         if not folder or not path.is_relative_to(top) or not (parts or member.isdir()):
             raise Refused("invalid", "A rollback needs one shared folder, or an item in it. Choose another path.")
+        if member.size > sys.maxsize:
+            raise tarfile.ReadError("a size is too large")
 
         (ROOT / path.parent).mkdir(parents=True, exist_ok=True)
         if member.isdir():

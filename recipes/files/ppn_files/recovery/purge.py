@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 
 from .. import common, recycle, versions
-from ..common import DATA, Refused
+from ..common import DATA, VERSIONS, Refused
 from ..incoming import names, writer
 from . import alarms, fetched, jobs, swap
 from .items import Item, is_directory
@@ -48,7 +48,7 @@ def need_released(affected: list[int]) -> None:
 
 
 def purge_version(item: Item, version: int) -> None:
-    """Make a version writable for as long as it takes. Samba refuses writes to versions in any case."""
+    """Delete the item from a version, which is writable in the meantime."""
     root = versions.path_of(version)
     try:
         need_released([version])
@@ -58,8 +58,8 @@ def purge_version(item: Item, version: int) -> None:
         common.run("btrfs", "property", "set", "-ts", root, "ro", "true")
 
 
-def run(job: Job) -> None:
-    """Run or resume a purge."""
+def purge_all(job: Job) -> None:
+    """Delete the item from all of the job's versions."""
     item = Item(**job.item)
     if not job.parent:
         common.run("rm", "-rf", "--", *recycled(item, DATA))
@@ -72,4 +72,17 @@ def run(job: Job) -> None:
     for version in job.versions:
         if versions.path_of(version).exists():
             purge_version(item, version)
+
+
+def run(job: Job) -> None:
+    """Run or resume a purge.
+
+    Clients cannot open any version until it ends, even after a power cut. Samba 4.17 would let them overwrite the
+    files of a version that is writable.
+    """
+    try:
+        VERSIONS.chmod(0o700)
+        purge_all(job)
+    finally:
+        VERSIONS.chmod(0o755)
     common.run("btrfs", "filesystem", "sync", common.VOLUME)

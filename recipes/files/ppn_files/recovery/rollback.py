@@ -56,7 +56,7 @@ def requested_rollback(request: Request) -> tuple[Job, int]:
     common.need_volume()
     jobs.need_idle()
     found = [job for job in jobs.read() if job.name == request.text("name")]
-    if not found:
+    if not found or "path" in request.fields:  # A folder can have the same name as a job.
         path = items.requested(request).under(DATA)
         found = [job for job in jobs.read()
                  if (job.kind, job.state) == ("rollback", "done") and Item(**job.item).under(DATA) == path]
