@@ -12,7 +12,7 @@ struct key {
     const char *name;
     enum type type;
     bool required, list;
-    bool added;             /* after 0.4.0, so an older recipe may use its name for something else */
+    bool added;             /* after 0.4.0, so older recipes may use its name differently */
     const struct key *keys; /* of an OBJECT */
 };
 

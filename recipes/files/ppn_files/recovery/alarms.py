@@ -25,7 +25,7 @@ def read() -> dict[str, Json]:
 def change() -> Iterator[Json]:
     """Let the caller change the alarms and the recent changes."""
     with common.lock("alarms", wait=600):
-        state = {"alarms": {}, "recent": {}} | common.load("alarms")
+        state: Json = {"alarms": {}, "recent": {}} | common.load("alarms")
         before = set(state["alarms"])
         yield state
         common.save("alarms", state)
@@ -50,7 +50,7 @@ def folder_names(alarm: Json) -> list[str]:
     names = {}
     with contextlib.suppress(Refused, OSError):  # A damaged volume must not hide the alarm.
         names = {folder.directory: folder.name for folder in store.read().folders}
-    directories = sorted(alarm["folders"], key=lambda directory: -alarm["folders"][directory]["files"])
+    directories = sorted(alarm["folders"], key=lambda directory: -int(alarm["folders"][directory]["files"]))
     return [names.get(directory, directory) for directory in directories]
 
 
