@@ -2,6 +2,7 @@
 #include "backup/pin.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "backup/flow.h"
 #include "base/json.h"
@@ -24,12 +25,22 @@ void node_backup_publish_pins(struct node_backups *backups)
     (void)!node_shared_set(backups->shared, name, list, NODE_SHARED_PRIVATE, NULL, NULL, &ignored);
 }
 
+static bool has_prefix(const json_t *ids, const char *prefix)
+{
+    for (size_t i = 0; prefix[0] != '\0' && i < json_array_size(ids); i++) {
+        const char *id = json_string_value(json_array_get(ids, i));
+        if (id != NULL && strncmp(id, prefix, strlen(prefix)) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool node_backup_is_pinned(const struct node_backups *backups, const char *backup)
 {
     struct node_shared_entry entry;
 
     for (uint32_t cursor = 0; node_shared_next(backups->shared, READING_PREFIX, &cursor, &entry);)
-        if (ppn_json_has(entry.value, backup) &&
+        if (has_prefix(entry.value, backup) &&
             node_shared_trusted(backups->flows->pool, &entry.signer))
             return true;
     return false;

@@ -6,6 +6,7 @@
 
 #include "backup/backup_validate.h"
 #include "backup/flow.h"
+#include "backup/pin.h"
 #include "backup/schedule_state.h"
 #include "backup/usb_client.h"
 #include "backup/verify.h"
@@ -297,6 +298,10 @@ static enum backup_urgency test_urgency(const struct search *search, const struc
                                        .newer_backup = made->order > verdict->order};
     if (!schedule_covers(&vm->info) || node_backup_is_foreign(schedule->flows->pool, vm) ||
         (backup_is_due(search, vm) && vm->info.status.protection.backup_note[0] == '\0'))
+        return BACKUP_TEST_NOT_DUE;
+
+    /* A running test raises its machine's load, after which another machine would choose itself. */
+    if (node_backup_is_pinned(schedule->backups, made->snapshot))
         return BACKUP_TEST_NOT_DUE;
     return backup_test_due(&schedule->setting.plan, search->now, &past);
 }
