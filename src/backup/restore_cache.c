@@ -9,6 +9,7 @@
 
 #include "backup/core/backup_verify.h"
 #include "backup/flow.h"
+#include "backup/restic.h"
 #include "base/disk.h"
 #include "base/json.h"
 #include "node/pool/shared_settings.h"

@@ -10,10 +10,14 @@
  * backup. Losing a file costs only time, so nothing here reports errors. A file is deleted after
  * NODE_RESTORE_CACHE_S, or as soon as a VM, a replica or another restore needs its space. */
 
-#include "backup/backup.h"
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
 
 enum { NODE_RESTORE_CACHE_S = 3 * 24 * 3600 };
 
+struct node_backups;
 struct node_restore_cache;
 
 /* Both move the disk in `folder`, and return whether they did. A small disk is not worth keeping. */
