@@ -83,20 +83,19 @@ static enum ppn_error check_successor(const struct restoring *restoring,
         return PPN_OK;
 
     const char *beside = info->ownership.standing == PPN_STANDING_SUPERSEDED
-                             ? ". With --name NAME this disk becomes a separate VM"
+                             ? " To keep both, restore this disk with --name NAME."
                              : "";
     if (node_vm_by_id(flows->directory, &info->id, &other) != PPN_ERROR_NOT_FOUND &&
         node_vm_trusted(flows->pool, &other))
         return ppn_fail_with(
             failure, PPN_ERROR_CONFLICT, PPN_NEXT(REMOVE, other.info.config.name),
-            "%s has this VM now, as %s; to go on with the copy here, remove that one "
-            "first: {next}%s",
+            "%s has this VM now, as %s.%s To replace it with this disk, remove it first: {next}",
             node_member_name(flows->pool, &other.node, scratch), other.info.config.name, beside);
     if (node_moved_holder(flows->moved, info, &other.node))
         return ppn_fail_with(
             failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_TRASH),
-            "%s has this VM now; to go on with the copy here, remove that one first, "
-            "and delete it from the trash there; see {next}%s",
+            "%s has this VM now.%s To replace it with this disk, first remove it and delete it "
+            "from the trash there; see {next}",
             node_member_name(flows->pool, &other.node, scratch), beside);
     return PPN_OK;
 }
