@@ -2626,6 +2626,7 @@ paths:
                         backup_note_advice: { $ref: '#/components/schemas/Advice' }
                         proof_note_advice: { $ref: '#/components/schemas/Advice' }
                         second_backup_unix_ms: { type: integer, description: "The time of the VM's last backup to the second destination, or 0 if there is none" }
+                        on_hold: { type: boolean, description: "None of the app's backups is deleted, because it reported `mass-change` or `files-damaged`" }
                         thinning_unix_ms: { type: integer, description: "For a VM that was added back to the schedule, when PPN will start deleting its old backups" }
         default: { $ref: '#/components/responses/Failure' }
     post:

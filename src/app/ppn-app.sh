@@ -556,7 +556,7 @@ usage() {
         awk '$3 + $4 > 0 { printf "usage %.0f %.0f\n", $3 * 1024, ($3 + $4) * 1024; exit }'
 }
 
-# An error keeps the app's backups from being deleted, so only a successful report may end it.
+# An error can keep the app's backups from being deleted, so only a successful report may end it.
 own_findings() {
     reported=$(run_script report timeout 60 </dev/null 2>/dev/null) ||
         { { lines "$reported" && text_of "$state/errors"; } | awk '!seen[$1, $2]++' && return 1; }

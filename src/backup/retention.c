@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "backup/hold.h"
 #include "backup/pin.h"
 #include "backup/restore_cache.h"
 #include "backup/schedule_setting.h"
@@ -127,18 +128,6 @@ static void add_entry(struct node_retention *retention, const struct node_vm *vm
                    snapshot->id, when, retention->repo.location.text, keep);
 }
 
-/* An app that has not reported, for example because it is stopped, may still have its error. */
-static bool is_on_hold(const struct ppn_vm_info *info)
-{
-    const struct ppn_guest_report *report = &info->status.report;
-    bool held =
-        !report->grows_live && !report->ignores_sync; /* a runner's report sets one of them */
-
-    for (size_t i = 0; i < PPN_APP_PROBLEMS_MAX; i++)
-        held |= report->problems[i].error;
-    return held && info->config.demand.app.name[0] != '\0';
-}
-
 static bool choose(void *context, const struct node_vm *vm)
 {
     struct choice *choice = context;
@@ -146,8 +135,8 @@ static bool choose(void *context, const struct node_vm *vm)
     const struct ppn_request_id *id = &vm->info.id;
     /* After a refusal only one deletion is tried, so that failures do not flood the history. */
     size_t most = retention->refused ? 1 : RETENTION_FORGET_MAX;
-    if (vm->info.status.state == PPN_VM_TRASHED || is_on_hold(&vm->info) ||
-        retention_waits(node_report_find(retention->report, id, REPORT_WAITED, NULL)))
+    if (vm->info.status.state == PPN_VM_TRASHED || backup_is_held(retention->report, &vm->info) ||
+        retention_waits(node_report_find(retention->report, id, REPORT_WAITED, WAIT_KEY)))
         return true;
     size_t count = judge(choice, id);
     for (const struct backup_item *item = choice->items; item < choice->items + count; item++) {

@@ -6,6 +6,7 @@
 
 #include "backup/backup_validate.h"
 #include "backup/flow.h"
+#include "backup/hold.h"
 #include "backup/pin.h"
 #include "backup/schedule_state.h"
 #include "backup/usb_client.h"
@@ -110,6 +111,14 @@ static void backup_failed(struct node_schedule *schedule, const struct ppn_reque
     back_off(schedule, &schedule->repo_wait, 1);
 }
 
+/* A machine with 0.4.0 ends no hold itself. After a backup of its VM, our view of that VM is current. */
+static void release_after_backup(struct node_schedule *schedule, const struct ppn_request_id *id)
+{
+    struct node_vm vm;
+    if (node_vm_by_id(schedule->flows->directory, id, &vm) == PPN_OK)
+        backup_hold_release(schedule->report, &vm.info);
+}
+
 static void on_backup(void *context, const struct node_backup_outcome *outcome)
 {
     struct node_schedule *schedule = context;
@@ -132,6 +141,7 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
         event.first_ms = now_ms;
     memcpy(event.snapshot, outcome->snapshot, REPORT_SNAPSHOT_TEXT - 1);
     report(schedule, event);
+    release_after_backup(schedule, &outcome->vm);
     if (!scheduled)
         return;
     /* The repository works again, so the VMs that backed off may try at once. */
@@ -344,15 +354,20 @@ static void test_restores(struct node_schedule *schedule, struct backup_clock no
 }
 
 /* Nothing runs just after a start, when the clock may still be corrected and liveness is unknown. */
-static bool may_work(const struct node_schedule *schedule)
+static bool is_informed(const struct node_schedule *schedule)
 {
     const struct node_pool *pool = schedule->flows->pool;
     bool settled = node_settled(pool) || schedule->first->just_made;
     bool informed =
         node_shared_synced(schedule->shared) ||
         ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(schedule));
-    return pool->phase == NODE_MEMBER && !pool->stopping && settled && informed &&
-           !vm_host_is_off(schedule->flows->host) && !is_busy(schedule) &&
+    return pool->phase == NODE_MEMBER && !pool->stopping && settled && informed;
+}
+
+static bool may_work(const struct node_schedule *schedule)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    return is_informed(schedule) && !vm_host_is_off(schedule->flows->host) && !is_busy(schedule) &&
            node_repository_check_reader(pool, &schedule->repo, &pool->identity.id, NULL) == PPN_OK;
 }
 
@@ -362,18 +377,23 @@ static void forget_failures(struct node_schedule *schedule)
     back_off(schedule, &schedule->repo_wait, 0);
 }
 
+static bool is_runner(const struct node_schedule *schedule)
+{
+    struct ppn_node_id runner;
+    return schedule->on && schedule_runner(schedule, &runner) && is_self(schedule, &runner);
+}
+
 static void work(struct node_schedule *schedule)
 {
     bool is_first = schedule == schedule->first;
     uint64_t arrivals = node_usb_arrivals(schedule->backups->usb);
-    struct ppn_node_id runner;
     if (!schedule->on || !may_work(schedule))
         return;
     /* The disk that was missing may just have been plugged in. */
     if (arrivals != schedule->usb_arrivals)
         forget_failures(schedule);
     schedule->usb_arrivals = arrivals;
-    bool runs = schedule_runner(schedule, &runner) && is_self(schedule, &runner);
+    bool runs = is_runner(schedule);
     bool may_thin = runs &&
                     (is_first ? schedule_change_step(schedule) : schedule->setting.checked) &&
                     schedule->disks.present < schedule->disks.named;
@@ -391,6 +411,31 @@ static void work(struct node_schedule *schedule)
         test_restores(schedule, now);
 }
 
+/* Both the VM's machine and the runner store a hold, because either of them may run 0.4.0. The pause
+ * keeps them from overwriting each other in a loop while the runner's view is out of date. */
+static bool update_hold(void *context, const struct node_vm *vm)
+{
+    struct node_schedule *schedule = context;
+    bool is_own = is_self(schedule, &vm->node);
+    if (!backup_is_held(schedule->report, &vm->info))
+        return true;
+
+    if (is_own)
+        backup_hold_release(schedule->report, &vm->info);
+    if ((is_own || is_runner(schedule) || is_runner(schedule->second)) &&
+        backup_hold_store(schedule->report, &vm->info))
+        schedule->holds_at = ppn_after(now_of(schedule), ppn_seconds(LOOK_S));
+    return true;
+}
+
+static void update_holds(struct node_schedule *schedule)
+{
+    const struct node_pool *pool = schedule->flows->pool;
+    if (is_informed(schedule) && node_shared_trusted(pool, &pool->identity.id) &&
+        ppn_due(schedule->holds_at, now_of(schedule)))
+        node_vm_each(schedule->flows->directory, update_hold, schedule);
+}
+
 static void look(void *context)
 {
     struct node_schedule *schedule = context;
@@ -398,6 +443,7 @@ static void look(void *context)
         return;
     os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
     schedule_change_remember(schedule);
+    update_holds(schedule);
     work(schedule);
     work(schedule->second);
 }

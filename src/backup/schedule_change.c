@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "backup/hold.h"
 #include "backup/schedule.h"
 #include "backup/schedule_state.h"
 #include "base/log.h"
@@ -131,7 +132,7 @@ void schedule_change_remember(struct node_schedule *schedule)
 static const struct report_event *waited_for(const struct node_schedule *schedule,
                                              const struct ppn_vm_info *vm)
 {
-    return node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
+    return node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, WAIT_KEY);
 }
 
 /* Adds the time up to now to the wait that began at first_ms. Returns whether to store the count. */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "backup/hold.h"
 #include "backup/schedule.h"
 #include "backup/schedule_state.h"
 #include "base/advice_json.h"
@@ -56,7 +57,7 @@ const struct report_event *schedule_verdict(const struct node_schedule *schedule
 static int64_t change_due_ms(const struct node_schedule *schedule, const struct ppn_vm_info *vm)
 {
     const struct report_event *waited =
-        node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
+        node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, WAIT_KEY);
     int64_t asked_ms = vm != NULL ? waited->first_ms : schedule->setting.waiting.asked_ms;
     if (!schedule->on || asked_ms == 0 ||
         (vm != NULL && !(schedule_covers(vm) && retention_waits(waited))))
@@ -193,6 +194,8 @@ static bool add_vm(void *context, const struct node_vm *vm)
     (void)json_object_update_new(
         row, json_pack("{s:I, s:I}", "proof_verified_bytes", (json_int_t)passed->verified_bytes,
                        "proof_data_bytes", (json_int_t)passed->data_bytes));
+    (void)json_object_set_new(row, "on_hold",
+                              json_boolean(backup_is_held(view->schedule->report, &vm->info)));
     (void)ppn_advice_set(row, "backup_note_advice", &backup);
     (void)json_array_append_new(view->vms, ppn_advice_set(row, "proof_note_advice", &proof));
     return true;
@@ -288,7 +291,7 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
     backup_keep_text(&schedule->setting.plan.keep, now);
     if (vm != NULL) {
         notice->asked_ms =
-            node_report_find(schedule->report, &vm->id, REPORT_WAITED, NULL)->first_ms;
+            node_report_find(schedule->report, &vm->id, REPORT_WAITED, WAIT_KEY)->first_ms;
         (void)snprintf(notice->text, sizeof(notice->text),
                        "old backups of %s will be deleted from %s on: it is in the schedule again, "
                        "which keeps %s",

@@ -142,6 +142,16 @@ static void print_note(const json_t *vm, const char *key, const char *what)
 static void print_thinning(const json_t *vm)
 {
     char due[CLI_TEXT_MAX], line[2 * CLI_CELL_MAX];
+    if (cli_flag(vm, "on_hold")) {
+        (void)snprintf(line, sizeof(line),
+                       "The backups of %s are on hold: none is deleted until the app reports that "
+                       "its problem is resolved.",
+                       cli_text(vm, "name"));
+        cli_clean(line);
+        (void)puts(line);
+        return;
+    }
+
     if (cli_number(vm, "thinning_unix_ms", 0) == 0)
         return;
     cli_when_text(cli_number(vm, "thinning_unix_ms", 0), due);

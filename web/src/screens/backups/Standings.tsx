@@ -33,6 +33,7 @@ export interface Standing {
   proof_note_advice?: Advice;
   /** After it was taken in again: when its old backups begin to be deleted. */
   thinning_unix_ms?: number;
+  on_hold?: boolean;
   second_backup_unix_ms?: number;
 }
 
@@ -153,7 +154,8 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
           <strong>{vm.name}</strong>
         </a>
         {vm.no_backup && <span class="hint">Excluded from the schedule</span>}
-        {!!vm.thinning_unix_ms && (
+        {vm.on_hold && <span class="hint warn toned">On hold: no backup is deleted until the app’s problem is resolved.</span>}
+        {!!vm.thinning_unix_ms && !vm.on_hold && (
           <span class="hint warn toned">
             Old backups of this VM will be deleted starting on {dateTime(vm.thinning_unix_ms)}. To keep them, exclude the VM again.
           </span>

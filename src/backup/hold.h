@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Keeps all backups of an app that reports lost data, because the newer ones may be worthless.
+ *
+ *   free -> held   the app reports the error "mass-change" or "files-damaged"
+ *   held -> held   it is stopped, starting or unreachable
+ *   held -> free   it reports again, without either error
+ *
+ * The hold is stored as a REPORT_WAITED event that never counts up, so that a runner of 0.4.0 obeys
+ * it. That runner does count it, so upgraded machines reset the count every day. */
+
+#include "backup/report.h"
+
+/* The `repo` of the REPORT_WAITED events that are ordinary waits, and of those that are holds. */
+#define WAIT_KEY ""
+#define HOLD_KEY "hold"
+
+bool backup_is_held(const struct node_report *report, const struct ppn_vm_info *vm);
+
+/* Stores or renews the VM's hold. Returns whether it wrote anything. */
+bool backup_hold_store(struct node_report *report, const struct ppn_vm_info *vm);
+
+/* Ends the hold if the app has recovered. `vm` must be current: an old one may predate the error. */
+void backup_hold_release(struct node_report *report, const struct ppn_vm_info *vm);
