@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { NOW, problem, type SceneName, SCENES } from "../browser/scenes";
 import type { Problem } from "../src/api/types";
 import { helpFiles } from "../scripts/help.js";
-import { firstRows, helpOf, subjectWay, urgentCount, verdict } from "../src/screens/home/problems";
+import { byUrgency, firstRows, helpOf, subjectWay, urgentCount, verdict } from "../src/screens/home/problems";
 import { updatesText } from "../src/screens/machines/updates";
 import { applyEvents } from "../src/store/pool";
 import { named, poolOf } from "./pools";
@@ -16,6 +16,12 @@ test("the verdict is green only while no problem is an error", () => {
   assert.deepEqual(verdict(poolWith("three", problem("a", "error"))), { tone: "bad", title: "1 problem needs your attention.", text: "" });
   assert.equal(verdict(poolOf("three", ({ status }) => (status.implied_problems = [problem("a", "error")]))).tone, "warn");
   for (const name of SCENES) assert.equal(verdict(poolWith(name, problem("of-a-newer-version", "error"))).tone, "bad", name);
+});
+
+test("a mass change is the headline, and comes before the full disk that it causes", () => {
+  const problems = [problem("guest-disk-full", "error"), { ...problem("app-problem", "error"), values: { codes: ["mass-change"] } }];
+  assert.match(verdict(poolWith("broken", ...problems)).title, /ransomware/);
+  assert.equal(firstRows(byUrgency(problems))[0]?.problem.code, "app-problem");
 });
 
 test("an empty pool does not call itself safe, nor ready while there is a warning", () => {

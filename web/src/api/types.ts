@@ -43,7 +43,7 @@ export interface Problem extends Alarm {
   severity: "error" | "warning" | "info";
   subject: { type: string; id?: string; name?: string };
   /** Each code has its own; these are the ones that the page reads. */
-  values?: { words?: string; cause?: string; vms?: string[] };
+  values?: { words?: string; cause?: string; vms?: string[]; codes?: string[] };
   title: string;
 }
 

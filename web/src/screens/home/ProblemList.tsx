@@ -5,7 +5,7 @@ import { problemsOf } from "../../lib/older";
 import { usePool } from "../../store/live";
 import { Button, Card } from "../../ui";
 import { useFix, WayButton } from "../../ui/Advice";
-import { firstRows, helpOf, subjectWay, TONES } from "./problems";
+import { byUrgency, firstRows, helpOf, subjectWay, TONES } from "./problems";
 
 const SEVERITIES = { error: "Error", warning: "Warning", info: "Hint" };
 
@@ -41,7 +41,7 @@ function Row({ problem, alike, first }: { problem: Problem; alike: number; first
 
 export function ProblemList() {
   const { status } = usePool();
-  const problems = problemsOf(status);
+  const problems = byUrgency(problemsOf(status));
   const [whole, setWhole] = useState(false);
   const first = firstRows(problems);
   const rows = whole ? problems.map((problem) => ({ problem, alike: 0 })) : first;

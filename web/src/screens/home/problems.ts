@@ -14,6 +14,14 @@ export const TONES: Record<Problem["severity"], Tone> = { error: "bad", warning:
 export const urgentCount = ({ status }: Pool): number => problemsOf(status).filter(({ severity }) => severity === "error").length;
 export const helpOf = ({ code }: Problem): string => `/help/reference/problems.html#${encodeURIComponent(code)}`;
 
+const isMassChange = ({ code, values }: Problem): boolean => code === "app-problem" && values?.codes?.includes("mass-change") === true;
+
+/** A mass change comes first. It often fills the disk, and growing the disk first would let it ruin more files. */
+export function byUrgency(problems: readonly Problem[]): Problem[] {
+  const alarms = problems.filter(isMassChange).map((problem) => ({ ...problem, title: "Many files were changed or deleted" }));
+  return [...alarms, ...problems.filter((problem) => !isMassChange(problem))];
+}
+
 /** The first problem of each of the most urgent codes, so that one cause with many subjects hides no other. */
 export function firstRows(problems: readonly Problem[]): { problem: Problem; alike: number }[] {
   const rows = new Map<string, { problem: Problem; alike: number }>();
@@ -40,6 +48,9 @@ export function verdict(pool: Pool): { tone: Tone; title: string; text: string }
       ? `It is waiting to be admitted. Its verification words are: ${status.words}`
       : capital(status.problem ?? status.phase);
     return { tone: "warn", title: "This machine has not joined a pool yet.", text };
+  }
+  if (problemsOf(status).some(isMassChange)) {
+    return { tone: "bad", title: "Check your files for ransomware.", text: "Answer this alarm before you fix any other problem." };
   }
   const urgent = urgentCount(pool);
   const untried = whatIf?.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2;
