@@ -8,14 +8,16 @@ import shutil
 import sqlite3
 import subprocess
 import sys
+import time
 import traceback
 from itertools import count, permutations
 from pathlib import Path
 from unittest import mock
 
-from ppn_files import common
+from ppn_files import common, versions
 from ppn_files.__main__ import run_action
 from ppn_files.incoming import jobs, journal, ntfs, share, transfer, usb, worker, writer
+from ppn_files.recovery import worker as rollback_worker
 
 NAS, HERE = Path("/run/nas"), common.SHARED
 BIN = HERE / common.RECYCLE_BIN
@@ -165,6 +167,28 @@ def rolled_back():
     differs({"rolled back": "older-here"}, {"edited": "edited-here"})
     again("missing")
     same(next(HERE.glob("rolled back (from*")).read_text(), "first")
+
+
+def later_events():
+    write(NAS, "wages")
+    before = versions.add()
+    start()
+    with mock.patch("time.time", return_value=time.time() + 3 * 86400):
+        assert "checked 3 days ago" in status()["message"], status()
+    alarm = {"alarms": {"anna": {"folders": {"Shared": {"version": before}}}}}
+    for name, state in ("alarms", alarm), ("damaged", {"Shared/wages": {}}):
+        common.save(name, state)
+        assert SWITCH_OFF not in status()["message"], name
+        common.save(name, {})
+
+    with mock.patch("subprocess.Popen"):
+        run_action("folder-rollback", "", json.dumps({"name": "Shared", "version": str(before)}).encode())
+    rollback_worker.work([])
+    same(tree(HERE), {})
+    assert SWITCH_OFF not in status()["message"], status()
+    again()
+    again("missing")
+    differs({})
 
 
 def names_that_smb_cannot_carry():
@@ -347,7 +371,7 @@ def journal_of_format_1():
 
 CASES = [guests, other_shares, moved_and_deleted, missing_here, conflicts, only_metadata, changes_during_the_run,
          unusual_names, link_loops, links_between_all_folders, no_more_space_than_the_source, onedrive, damaged_ntfs,
-         rolled_back, names_that_smb_cannot_carry, journal_of_format_1]
+         rolled_back, later_events, names_that_smb_cannot_carry, journal_of_format_1]
 failed = False
 for case in [globals()[name] for name in sys.argv[2:]] or CASES:
     print("--", case.__name__.replace("_", " "))

@@ -10,6 +10,7 @@ import time
 
 from .. import common, folders, store, volume
 from ..common import Action, Command, Json, Refused, Request, Status, fact, field
+from ..recovery import alarms
 from . import journal, names, usb, verdict, worker, writer
 from .source import MISSING, Unavailable
 from .verdict import counted
@@ -20,13 +21,18 @@ FAILURES_IN_ANSWER = 200
 STALLED_SECONDS = 600  # longer than the restart of a NAS
 
 
+def rollbacks_of(job: Json) -> int:
+    """Return how often a job's folder has been rolled back, as recovery/swap.py counts it."""
+    return int(common.load("swaps").get("/".join(job["folder"]), 0))
+
+
 def queue(job: Json, reread: bool = False, bin_outdated: bool = False, copy_missing: bool = False) -> Json:
     """Have a job look for all that is new. Its source is tried first, so that a mistake is told at once."""
     try:
         worker.need_folder(job)
         with worker.open_source(job):
             job.update(state="waiting", cause="", is_new=True, done=0, total=0, seen=0, copied=0, renamed=0,
-                       alive_at=int(time.time()), reread=reread, is_comparing=False)
+                       alive_at=int(time.time()), reread=reread, is_comparing=False, rollbacks=rollbacks_of(job))
     except Unavailable as away:
         raise Refused("not_found", str(away), "disk" if "disk" in job["source"] else "address") from None
 
@@ -179,6 +185,9 @@ def describe(job: Json, folder: str, jobs: list[Json]) -> Json:
         result, advice = verdict.judge(job, jobs)
         facts.append(fact("result", "Result", "text", result))
         message = f"Copied {counted(job['copied'], 'file')}. {advice} {verdict.summary(notes)}".strip()
+        if result in ("complete", "partial") and (days := int(time.time() - job["alive_at"]) // 86400) > 0:
+            message += (f" This was checked {counted(days, 'day')} ago. If anyone has saved files on the "
+                        f"{job['origin']} since, choose Copy again first.")
     else:
         message = progress(job)
 
@@ -229,10 +238,25 @@ def forms(shares: list[str]) -> list[Json]:
     ]
 
 
+def doubt(job: Json, is_shared: bool) -> str:
+    """Say what has happened to a job's folder that its comparison does not cover."""
+    directory = "/".join(job["folder"])
+    if not is_shared:
+        return "The folder with the imported files has been removed."
+    if alarms.version_before(directory) is not None:
+        return "Many files in the folder have been changed. Answer the alarm first."
+    if any(path.startswith(f"{directory}/") for path in common.load("damaged")):
+        return "The folder has damaged files."
+    if job.get("rollbacks", 0) != rollbacks_of(job):
+        return "The folder has been rolled back. Choose Copy again to check that every file is still here."
+    return ""
+
+
 def status() -> Status:
     """List the jobs and the actions."""
     shares = {directory: name for name, directory in folders.directories().items()}
-    jobs = [{**job, "failures": tally(job)} for job in worker.load_jobs().values()]
+    jobs = [{**job, "failures": tally(job), "doubt": doubt(job, common.DATA.joinpath(*job["folder"]) in shares)}
+            for job in worker.load_jobs().values()]
     return {"actions": forms(list(shares.values())),
             "jobs": [describe(job, shares.get(common.DATA.joinpath(*job["folder"]), "a removed folder"), jobs)
                      for job in jobs]}

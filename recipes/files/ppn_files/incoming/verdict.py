@@ -59,10 +59,12 @@ def unchecked_shares(job: Json, siblings: list[Json]) -> str:
 
 
 def judge(job: Json, jobs: list[Json]) -> tuple[str, str]:
-    """Return a finished job's result, and the advice. Each job comes with the tally of its "failures"."""
+    """Return a finished job's result, and the advice. Each job comes with its "failures" and its "doubt"."""
     keep = "Do not switch off the NAS yet." if "host" in job["source"] else "Do not erase the disk yet."
     if job["failures"]:
         return "differs", f"{keep} {summary(job['failures'])}"
+    if job["doubt"]:
+        return "unchecked", f"{keep} {job['doubt']}"
     if not was_compared(job):
         return "unchecked", f"{keep} Choose Copy again to compare it with the folder."
     if not job["account"]["files"]:
@@ -76,7 +78,7 @@ def judge(job: Json, jobs: list[Json]) -> tuple[str, str]:
 
     found = f"Every file that {job['login']['user']} can see in {job['title']} is here."
     siblings = [other for other in jobs if other["source"].get("host") == job["source"]["host"]]
-    if any(other["failures"] or not was_compared(other) for other in siblings):
+    if any(other["failures"] or other["doubt"] or not was_compared(other) for other in siblings):
         return "partial", f"{found} {keep} Another import from it is incomplete."
     if rest := unchecked_shares(job, [other for other in siblings if not share.is_guest(other["login"])]):
         return "partial", f"{found} Before you switch off the NAS, check whether you still need {rest}."

@@ -62,6 +62,12 @@ def exchange(job: Job, item: Item) -> None:
         STAGED.rename(live)
 
 
+def count_swap(item: Item) -> None:
+    """Invalidate the results of earlier imports into the folder, whose files the swap may remove."""
+    swaps = common.load("swaps")
+    common.save("swaps", swaps | {item.directory: swaps.get(item.directory, 0) + 1})
+
+
 def run(job: Job) -> None:
     """Run or resume a rollback or an undo."""
     if is_swapped(job):
@@ -83,5 +89,6 @@ def run(job: Job) -> None:
         with common.lock("versions", wait=3600):
             job.undo, job.staged, job.existed = versions.add(), staged_inode(), item.is_in(DATA)
             jobs.save(job)
+        count_swap(item)
         exchange(job, item)
         volume.sync()
