@@ -62,8 +62,8 @@ struct node_schedule {
     bool changing;  /* a delayed change is being stored; `change` then goes into the history */
     struct retention_entry change;
     struct ppn_instant holds_at; /* no hold is stored before this */
-    uint64_t usb_arrivals; /* as last seen */
-    bool full;             /* the last backup found no room */
+    uint64_t usb_arrivals;       /* as last seen */
+    bool full;                   /* the last backup found no room */
     struct schedule_wait repo_wait, retention_wait, waits[SCHEDULE_WAITS_MAX];
 };
 

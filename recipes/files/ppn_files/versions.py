@@ -22,6 +22,7 @@ KEEP_DAILY_S = 30 * DAY
 WARN_BEFORE_S = HOUR  # far longer than a problem needs to become an alert
 REPORT_AFTER_S = 3 * DAY  # outlasts a weekend
 SHORT_PERCENT = 5
+AFTER_ROLLBACK_S = 7 * DAY  # for the owner to check the files, and to delete what was replaced
 
 
 def path_of(version: int) -> Path:
@@ -99,13 +100,21 @@ def _versions_fill_it(live_bytes: int) -> bool:
     return is_short() and volume.allocation()[1] - live_bytes > volume.space(VOLUME)[1] // 100
 
 
+def _keeps_replaced_files(now: float) -> bool:
+    """Tell whether the files that a recent rollback replaced still use space."""
+    return any(job.kind == "rollback" and job.undo and path_of(job.undo).exists()
+               and abs(now - job.started) < AFTER_ROLLBACK_S for job in jobs.read())
+
+
 def _make_room(state: Json, now: int) -> None:
     """Warn while versions fill the volume, and an hour later remove the oldest.
 
     Those of the last two days stay: a program that encrypts every file fills the volume too, and they undo its work.
     During an alarm all stay, because more space would only let that program ruin more files.
+    They also stay around a rollback, whose fetched or replaced files use space that no old version would free.
     """
-    if alarms.held() or not is_short() or not _versions_fill_it(live_bytes := _live_bytes()):
+    is_recovering = alarms.held() or jobs.FETCHED.exists() or _keeps_replaced_files(now)
+    if is_recovering or not is_short() or not _versions_fill_it(live_bytes := _live_bytes()):
         state.pop("warned", None)
         return
     # Only time in which the guest ran counts, since no warning was seen in the rest.
@@ -163,7 +172,12 @@ def problems() -> list[Json]:
     if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and size < thinned["volume_bytes"] * 1.05:
         found.append(volume.problem("versions-thinned", "warning", "The oldest previous versions were removed early "
                                     "because the disk was nearly full. Grow the disk to keep them for 30 days."))
-    if "warned" in state and is_short() and not alarms.held():
+    needs_room = is_short() and not alarms.held()
+    if needs_room and _keeps_replaced_files(time.time()):
+        found.append(volume.problem("rollback-needs-room", "warning", "The files that a rollback replaced still use "
+                                    "disk space. Grow the disk, or check your files and then free the space under "
+                                    "Previous versions."))
+    elif needs_room and "warned" in state:
         found.append(volume.problem("versions-need-room", "warning", "Previous versions are using the remaining disk "
                                     "space. Grow the disk or remove old versions, or those over two days old "
                                     "will be deleted within an hour."))

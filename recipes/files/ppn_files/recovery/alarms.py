@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 """Stores and reports mass-change alarms, and lets the owner answer them.
 
-An alarm is reported as an error, because the pool deletes no backups of an app that reports one.
+An alarm is reported as the error "mass-change", which also makes the pool hold the app's backups.
 """
 
 import contextlib
@@ -10,6 +10,7 @@ from pathlib import Path
 
 from .. import common, store, volume
 from ..common import Action, Json, Refused, Request, Status, fact
+from . import jobs
 
 REPORT_NOW = Path("/run/ppn-app.changed")  # makes the runner report within seconds
 FOLDERS_NAMED_MAX = 10
@@ -79,11 +80,23 @@ def problems() -> list[Json]:
     return [problem(login, alarm) for login, alarm in read().items()]
 
 
+def rollback_facts(alarm: Json) -> list[Json]:
+    """Once a folder has been rolled back, say which ones remain, so that the owner dismisses no alarm too early."""
+    done = {job.item["directory"] for job in jobs.read() if (job.kind, job.state) == ("rollback", "done")
+            and not job.item["parts"] and job.started >= alarm["last"]}
+    left = {directory: folder for directory, folder in alarm["folders"].items() if directory not in done}
+    if left == alarm["folders"]:
+        return []
+
+    names = ", ".join(folder_names({"folders": left}))
+    return [fact("remaining", "Folders still to roll back", "text", names or "none")]
+
+
 def entry(login: str, alarm: Json) -> Json:
     """Describe an alarm as data."""
     facts = [fact("files", "Files changed", "number", count_files(alarm)),
              fact("since", "First change", "time", alarm["since"]), fact("last", "Last change", "time", alarm["last"]),
-             *(fact("folder", "Folder", "text", name) for name in folder_names(alarm))]
+             *(fact("folder", "Folder", "text", name) for name in folder_names(alarm)), *rollback_facts(alarm)]
     return {"kind": "alarm", "name": login, "facts": facts, "actions": ["alarm-dismiss"]}
 
 

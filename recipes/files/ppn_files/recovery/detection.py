@@ -47,6 +47,7 @@ class Detector:
     recent: dict[str, list[Change]]
     counted: set[int]
     count_files: Callable[[int, str], int]  # in a version and a directory; it may stop above 2 * MANY_FILES
+    inboxes: frozenset[str] = frozenset()  # the directories that scanners fill, and that people empty every day
 
     def add(self, login: str, change: Change) -> None:
         """Record a change, and raise or extend the login's alarm if necessary."""
@@ -64,9 +65,16 @@ class Detector:
             self._raise(login, self.recent.pop(login))
 
     def _is_mass_change(self, window: list[Change]) -> bool:
-        here = [change for change in window if change.directory == window[-1].directory]
-        return len(window) >= MANY_FILES or (len(here) >= FEW_FILES and
-                                             2 * len(here) >= self.count_files(here[0].version, here[0].directory))
+        directory = window[-1].directory
+        here = [change for change in window if change.directory == directory]
+        if len(window) >= MANY_FILES:
+            return True
+        if len(here) < FEW_FILES or directory in self.inboxes:
+            return False
+
+        # Many files can pass through a folder that never holds more than a few.
+        at_first, at_last = (self.count_files(change.version, directory) for change in (here[0], here[-1]))
+        return 2 * len(here) >= at_first and max(at_first, at_last) >= FEW_FILES
 
     def _raise(self, login: str, window: list[Change]) -> None:
         burst = without_earlier_work(window)

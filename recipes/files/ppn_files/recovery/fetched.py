@@ -21,7 +21,7 @@ from ..incoming import restore, writer
 from . import jobs
 from .items import Item
 
-ROOT = common.VOLUME / "fetched"
+ROOT = jobs.FETCHED
 KEEP_S = 86400
 FICLONE = 0x40049409
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from .. import common
 from ..common import Json, Refused
 
+FETCHED = common.VOLUME / "fetched"  # the source of a rollback from a backup
 JOBS_MAX = 20
 UNDO_S = 30 * 86400
 LOCK = "rollback-work"  # held while a job runs, a backup is fetched, or the reserve is filled

@@ -22,7 +22,7 @@ import time
 import zlib
 from collections.abc import Iterator
 
-from .. import common, samba, subvolume, versions, volume
+from .. import common, samba, store, subvolume, versions, volume
 from ..common import DATA, VERSIONS, VOLUME, Command, Json
 from ..incoming.writer import LIBC, check
 from ..model import HOMES
@@ -76,6 +76,13 @@ def count_files(version: int, directory: str) -> int:
             yield from files
 
     return len(list(itertools.islice(walk(), 2 * MANY_FILES + 1)))
+
+
+def inboxes() -> frozenset[str]:
+    """Return the directories that scanners save to."""
+    with contextlib.suppress(common.Refused, OSError, ValueError):
+        return frozenset(login.scans_to for login in store.read().logins.values())
+    return frozenset()
 
 
 def logins_of(pid: int) -> list[str]:
@@ -147,7 +154,7 @@ class Watcher:
 
         with alarms.change() as state:
             state["recent"] = {login: [Change(*row) for row in rows] for login, rows in state["recent"].items()}
-            detector = Detector(state["alarms"], state["recent"], self.counted, count_files)
+            detector = Detector(state["alarms"], state["recent"], self.counted, count_files, inboxes())
             for (login, directory, file), (when, tree) in self.pending.items():
                 if tree in version_of:
                     detector.add(login, Change(when, directory, file, version_of[tree]))
