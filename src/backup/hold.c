@@ -3,10 +3,14 @@
 
 #include <string.h>
 
-#include "backup/retention.h"
 #include "backup/schedule_setting.h"
 
 #define RENEW_MS ((int64_t)BACKUP_DAY_S * 1000)
+
+bool retention_waits(const struct report_event *waited)
+{
+    return waited->order != 0 && waited->data_ms < SCHEDULE_WAIT_MS;
+}
 
 static bool reports_loss(const struct ppn_vm_info *vm)
 {

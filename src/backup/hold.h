@@ -16,6 +16,9 @@
 #define WAIT_KEY ""
 #define HOLD_KEY "hold"
 
+/* Whether the waiting period that this REPORT_WAITED event counts is still running. */
+bool retention_waits(const struct report_event *waited);
+
 bool backup_is_held(const struct node_report *report, const struct ppn_vm_info *vm);
 
 /* Stores or renews the VM's hold. Returns whether it wrote anything. */

@@ -18,11 +18,6 @@
 const char *const retention_prune_arguments[] = {
     "prune", "--max-unused", "10%", "--max-repack-size", "2G", NULL};
 
-bool retention_waits(const struct report_event *waited)
-{
-    return waited->order != 0 && waited->data_ms < SCHEDULE_WAIT_MS;
-}
-
 /* History entries are also written before restic runs, so that a power cut hides no deletion. */
 static void write_entries(struct node_retention *retention, bool running, bool failed)
 {

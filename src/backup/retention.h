@@ -57,9 +57,6 @@ struct node_retention {
 
 extern const char *const retention_prune_arguments[];
 
-/* Whether the waiting period that this REPORT_WAITED event counts is still running. */
-bool retention_waits(const struct report_event *waited);
-
 /* Begins what is due: retention after a new backup, else a prune. */
 void node_retention_work(struct node_retention *retention, const struct restic_repository *repo,
                          const struct backup_plan *plan, struct backup_clock now, bool full);

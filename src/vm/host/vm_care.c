@@ -6,13 +6,14 @@
 
 #include "base/log.h"
 #include "base/step.h"
+#include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_check.h"
+#include "vm/host/vm_folder.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_trash_link.h"
-#include "vm/host/vm_trash_use.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_log_jobs.h"
 #include "vm/qemu/vm_firmware_file.h"
@@ -261,6 +262,71 @@ static void look_at_tpm(struct vm_instance *instance)
     vm_instance_event(instance, VM_EVENT_TPM_LOST, NULL);
 }
 
+/* ---- the size of the trash ---- */
+
+struct usage {
+    struct ppn_request_id id;
+    uint64_t disk_bytes, used_bytes;
+};
+
+struct measurement {
+    struct vm_host *host; /* not for the worker thread */
+    char root[VM_PATH_MAX + 1];
+    uint32_t count;
+    struct usage entries[PPN_VMS_MAX];
+};
+
+static void measure(void *context)
+{
+    struct measurement *job = context;
+    char directory[VM_PATH_MAX + 1];
+
+    for (struct usage *entry = job->entries; entry < job->entries + job->count; entry++) {
+        vm_move_directory(job->root, &entry->id, directory);
+        entry->used_bytes = vm_trash_used_bytes(directory, entry->disk_bytes);
+    }
+}
+
+static void on_measured(void *context, bool cancelled)
+{
+    struct measurement *job = context;
+
+    for (uint32_t i = 0; !cancelled && !job->host->closing && i < job->count; i++) {
+        struct vm_instance *instance = vm_instance_find(job->host, &job->entries[i].id);
+        if (instance && instance->vm.record.status.state == PPN_VM_TRASHED)
+            instance->disk_used_bytes = job->entries[i].used_bytes;
+    }
+
+    job->host->measuring_trash = false;
+    vm_host_job_done(job->host);
+    free(job);
+}
+
+/* This lists folders, so it runs on the worker: a worn disk could stall the event loop. */
+static void measure_trash(struct vm_host *host)
+{
+    struct measurement *job = host->measuring_trash ? NULL : calloc(1, sizeof(*job));
+    if (!job)
+        return;
+
+    job->host = host;
+    memcpy(job->root, host->root, sizeof(job->root));
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        const struct vm_record *record = &host->instances[i]->vm.record;
+        if (record->status.state == PPN_VM_TRASHED)
+            job->entries[job->count++] = (struct usage){
+                .id = record->id,
+                .disk_bytes = ppn_vm_file_bytes(&record->config, record->config.demand.disk_bytes)};
+    }
+
+    if (job->count == 0 || os_worker_submit(host->worker, measure, on_measured, job)) {
+        free(job);
+        return;
+    }
+    host->measuring_trash = true;
+    host->jobs++;
+}
+
 /* ---- disks ---- */
 
 uint64_t vm_host_disk_free(const struct vm_host *host)
@@ -347,7 +413,7 @@ static void on_care(void *context)
     for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
         host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);
-    vm_trash_measure(host);
+    measure_trash(host);
     vm_clocks_reconcile(host);
     vm_disk_usage_poll(host);
     vm_care_keys(host);
