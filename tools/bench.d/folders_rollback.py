@@ -118,7 +118,8 @@ def rollback_seconds(version: str) -> float:
 def measure_rollback(version: str, count: int) -> None:
     repeats = ROLLBACK_ROUNDS if count == COUNTS[0] else 1
     rounds = [(rollback_seconds(version), copy_seconds(version)) for _ in range(repeats)]
-    ours, plain = map(statistics.median, zip(*rounds))
+    ours = statistics.median(seconds for seconds, _ in rounds)
+    plain = statistics.median(seconds for _, seconds in rounds)
     report(f"{count} files: rollback / cp -a --reflink", ours / plain, f"{ours:.1f} s and {plain:.1f} s", most=2)
 
 

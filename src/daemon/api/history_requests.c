@@ -119,9 +119,8 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
     else if (starts(pattern, "people/") &&
              people_find(flows->shared, people_id_parse(name), &person))
         name = person.name;
-    else if (strcmp(pattern, "people") == 0)
-        name = ppn_json_text(body, "name");
-    else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(ppn_json_text(body, "name")))
+    else if (strcmp(pattern, "people") == 0 ||
+             (strcmp(pattern, "vms") == 0 && ppn_name_valid(ppn_json_text(body, "name"))))
         name = ppn_json_text(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
              (node_vm_by_id(flows->directory, &ref.id, &vm) == PPN_OK ||

@@ -289,7 +289,7 @@ function useFolder(
 
 /** Browses the files of a backup or a snapshot. It opens at an app's data. */
 export function Files(props: Props) {
-  const { route, top, back } = props;
+  const { top, back } = props;
   const start = props.start === undefined ? undefined : split(props.start);
   const [chosen, setChosen] = useState(start?.slice(0, -1));
   const [{ wanted, deep }, setSearch] = useState({ wanted: start?.at(-1) ?? "", deep: false });
