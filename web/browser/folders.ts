@@ -94,7 +94,7 @@ export async function folders(here: Visit): Promise<void> {
     await go(page, "Folders");
     await address(page, report);
     report({ disk_usage: { used_bytes: GIB, total_bytes: GIB, level: "full", grows_live: true } });
-    await page.getByText("Deleted files still use disk space").waitFor();
+    await page.getByText("Deleted and overwritten files still use disk space").waitFor();
     await rightsAndFailures(page);
     await button(page, "Restore files from a backup").click();
     await page.getByRole("dialog").getByLabel("Backup", { exact: true }).waitFor();
