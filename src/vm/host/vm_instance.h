@@ -163,7 +163,7 @@ struct vm_host {
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
-    bool measuring_trash;           /* vm_trash_use.c */
+    bool measuring_trash;           /* vm_care.c */
     bool may_start;                 /* see vm_host_allow_starts */
     bool probed;                    /* the first KVM probe has ended */
     bool off;                       /* it shuts down */
