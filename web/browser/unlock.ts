@@ -62,6 +62,7 @@ async function takeover(page: Page): Promise<void> {
   await confirm(page, "Fail over 1 VM");
   // Its only helper is gone, and the paper is never typed into a browser. So this step stays a command.
   await farIs("waiting", "n1");
+  if (!older) await button(problem(page, "vm-locked"), "Terminal command").click();
   await problem(page, "vm-locked").getByText("ppn unlock --paper").waitFor();
 }
 
