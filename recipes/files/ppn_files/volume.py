@@ -125,7 +125,8 @@ def prepare() -> None:
             common.write_file(FSTAB, "\n".join([*others, entry, ""]), 0o644)
         mount()
         VERSIONS.mkdir(exist_ok=True)
-        VERSIONS.chmod(0o755)
+        if not any(VERSIONS.iterdir()):  # Otherwise a purge may have closed it.
+            VERSIONS.chmod(0o755)
     grow()
 
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: ISC
 """Decides when a login's changes amount to a mass change. Nothing here reads or writes.
 
-    quiet -> alarm   within WINDOW_S, the login changes MANY_FILES files, or FEW_FILES that are half of a folder
+    quiet -> alarm   within WINDOW_S, the login changes MANY_FILES files, or FEW_FILES that are half of a folder,
+                     or it destroys LARGE_FILES files that total LOST_BYTES
     alarm -> alarm   further changes are added at once, or after a pause of PAUSE_S only if they are many again
     alarm -> quiet   only when the owner dismisses it
 
@@ -18,6 +19,8 @@ WINDOW_S = 24 * 3600
 PAUSE_S = 3600
 MANY_FILES = 100
 FEW_FILES = 20
+LARGE_FILES = 3
+LOST_BYTES = 1 << 30
 BURST_GAP_S = 600
 COUNTED_MAX = 200_000  # beyond this, an alarm may count a file twice
 
@@ -29,6 +32,7 @@ class Change(NamedTuple):
     directory: str  # of its folder
     file: int  # a hash of its path, because saving a document often gives it a new inode
     version: int
+    lost_bytes: int = 0  # its size, if it was large and its content is gone (loss.py)
 
 
 def without_earlier_work(changes: list[Change]) -> list[Change]:
@@ -57,12 +61,16 @@ class Detector:
 
         # A clock that goes back must not keep old changes in the window for years.
         window = [old for old in self.recent.get(login, []) if abs(change.time - old.time) <= WINDOW_S]
+        window = [old._replace(lost_bytes=change.lost_bytes) if old.file == change.file else old for old in window]
         if all(old.file != change.file for old in window):
             window.append(change)
         self.recent[login] = window
 
+        lost = [old for old in window if old.lost_bytes]
         if self._is_mass_change(window):
-            self._raise(login, self.recent.pop(login))
+            self._raise(login, without_earlier_work(window))
+        elif len(lost) >= LARGE_FILES and sum(old.lost_bytes for old in lost) >= LOST_BYTES:
+            self._raise(login, [old for old in window if old.time >= lost[0].time - BURST_GAP_S])
 
     def _is_mass_change(self, window: list[Change]) -> bool:
         directory = window[-1].directory
@@ -76,8 +84,8 @@ class Detector:
         at_first, at_last = (self.count_files(change.version, directory) for change in (here[0], here[-1]))
         return 2 * len(here) >= at_first and max(at_first, at_last) >= FEW_FILES
 
-    def _raise(self, login: str, window: list[Change]) -> None:
-        burst = without_earlier_work(window)
+    def _raise(self, login: str, burst: list[Change]) -> None:
+        window = self.recent.pop(login)
         alarm = self.alarms.setdefault(login, {"since": burst[0].time, "folders": {}, "held": []})
         alarm["held"] = sorted({*alarm["held"], *(change.version for change in window)})
         for change in burst:

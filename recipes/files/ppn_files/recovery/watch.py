@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: ISC
-"""Watches the volume with fanotify, and passes on each change that Samba makes to a file of the latest version.
+"""Watches the volume with fanotify, and passes on each change that Samba makes to a file that a version has.
 
 An event names a process and an inode. Samba records each process's login in SESSIONS (see smb.conf), and the version
 still has the inode's path, even after the file is renamed or deleted. A new version is an event in the same queue, so
@@ -26,7 +26,7 @@ from .. import common, samba, store, subvolume, versions, volume
 from ..common import DATA, VERSIONS, VOLUME, Command, Json
 from ..incoming.writer import LIBC, check
 from ..model import HOMES
-from . import alarms
+from . import alarms, loss
 from .detection import MANY_FILES, Change, Detector
 
 SESSIONS = common.LOCKS / "sessions"  # has a directory PID/LOGIN for each session
@@ -45,7 +45,6 @@ FAN_MODIFY, FAN_CREATE, FAN_DELETE_SELF, FAN_MOVE_SELF = 0x2, 0x100, 0x400, 0x80
 FAN_Q_OVERFLOW, FAN_ONDIR = 0x4000, 0x40000000
 EVENT = struct.Struct("=I4xQ4xi")  # length, mask, pid
 FILE_ID = struct.Struct("=20xQQI")  # inode, subvolume, the transaction that created the inode
-NO_VERSION = subvolume.Info(0, 0, 0)
 
 
 def events(data: bytes) -> Iterator[tuple[int, ...]]:
@@ -109,11 +108,11 @@ class Watcher:
         self.queue = LIBC.fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK | FAN_REPORT_FID, os.O_RDONLY)
         check(min(self.queue, 0))
         self.data_tree = subvolume.info(DATA).tree
-        self.pending: dict[tuple[str, str, int], tuple[int, int]] = {}  # login, directory, file: time, subvolume
+        self.pending: dict[tuple[str, str, str], tuple[int, int]] = {}  # login, directory, path: time, subvolume
         self.counted: set[int] = set()
 
         self.subscribe()
-        self.latest = next(reversed(snapshots()), NO_VERSION)
+        self.earlier = list(snapshots())  # the versions that precede the next event, oldest first
 
     def subscribe(self) -> None:
         """Ask for events. This is repeated, because an unmount silently ends the subscription."""
@@ -133,31 +132,47 @@ class Watcher:
         with subvolume.opened(VOLUME) as descriptor:
             for mask, pid, inode, tree, created in events(data):
                 if mask & FAN_Q_OVERFLOW:
-                    self.latest = next(reversed(snapshots()), NO_VERSION)
+                    self.earlier = list(snapshots())
                 elif mask & FAN_CREATE:
-                    self.latest = next((new for new in snapshots() if new.created > self.latest.created), self.latest)
-                elif created <= self.latest.created and tree == self.data_tree and logins(pid):
-                    self.note(logins(pid), subvolume.path_of_inode(descriptor, self.latest.tree, inode))
+                    self.pass_version()
+                elif tree == self.data_tree and logins(pid):
+                    self.note(logins(pid), *self.find(descriptor, inode, created))
 
-    def note(self, logins: list[str], path: str) -> None:
+    def pass_version(self) -> None:
+        """Add the next version to the earlier ones, and forget those that were removed."""
+        existing = list(snapshots())
+        passed = self.earlier[-1].created if self.earlier else 0
+        self.earlier = existing[:1 + sum(each.created <= passed for each in existing)]
+
+    def find(self, descriptor: int, inode: int, created: int) -> tuple[str, int]:
+        """Return a file's path and subvolume in the last version that has it. Later ones may be purged or removed."""
+        for snapshot in reversed(self.earlier):
+            if snapshot.created < created:
+                break
+            if path := subvolume.path_of_inode(descriptor, snapshot.tree, inode):
+                return path, snapshot.tree
+        return "", 0
+
+    def note(self, logins: list[str], path: str, tree: int) -> None:
         """Remember that a file has changed."""
         if len(self.pending) < PENDING_MAX and (directory := folder_of(path)):
             for login in logins:
-                key = login, directory, zlib.crc32(os.fsencode(path))
-                self.pending.setdefault(key, (int(time.time()), self.latest.tree))
+                self.pending.setdefault((login, directory, path), (int(time.time()), tree))
 
     def save(self) -> None:
         """Give the pending changes to the detector. If its state cannot be saved, they stay pending."""
         if not self.pending:
             return
         version_of = {snapshot.tree: version for snapshot, version in snapshots().items()}
+        root_of = functools.cache(versions.path_of)
 
         with alarms.change() as state:
             state["recent"] = {login: [Change(*row) for row in rows] for login, rows in state["recent"].items()}
             detector = Detector(state["alarms"], state["recent"], self.counted, count_files, inboxes())
-            for (login, directory, file), (when, tree) in self.pending.items():
-                if tree in version_of:
-                    detector.add(login, Change(when, directory, file, version_of[tree]))
+            for (login, directory, path), (when, tree) in self.pending.items():
+                if (version := version_of.get(tree)) is not None:
+                    lost = loss.lost_bytes(root_of(version), path)
+                    detector.add(login, Change(when, directory, zlib.crc32(os.fsencode(path)), version, lost))
         self.pending.clear()
 
     def tidy(self) -> None:

@@ -60,9 +60,10 @@ def work(_: list[str]) -> None:
         if job := jobs.running():
             finish(job)
 
-        if swap.WORK.exists():
+        if job or swap.WORK.exists():
             swap.clean()
-            # The restored files have new inodes, which are watched only once a version has them.
+            # A file is watched only while a version has its inode. Restored files have new inodes, and a purged
+            # item may live on in another folder.
             with contextlib.suppress(*FAILURES):
                 versions.take()
 
