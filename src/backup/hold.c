@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "backup/schedule_setting.h"
+#include "base/log.h"
 
 #define RENEW_MS ((int64_t)BACKUP_DAY_S * 1000)
 
@@ -48,6 +49,7 @@ bool backup_hold_store(struct node_report *report, const struct ppn_vm_info *vm)
     hold.data_ms = 0;
     memcpy(hold.repo, HOLD_KEY, sizeof(HOLD_KEY));
     node_report_add(report, hold);
+    ppn_log(PPN_LOG_INFO, "backups-held", "vm=%s", vm->config.name);
     return true;
 }
 

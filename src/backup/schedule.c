@@ -417,6 +417,8 @@ static bool update_hold(void *context, const struct node_vm *vm)
 {
     struct node_schedule *schedule = context;
     bool is_own = is_self(schedule, &vm->node);
+    if (!is_own && !schedule->on)
+        return false; /* there is no runner, and our own VMs come first */
     if (!backup_is_held(schedule->report, &vm->info))
         return true;
 
@@ -436,14 +438,20 @@ static void update_holds(struct node_schedule *schedule)
         node_vm_each(schedule->flows->directory, update_hold, schedule);
 }
 
+bool node_schedule_holds(const struct node_schedule *schedule, const struct ppn_vm_info *vm)
+{
+    return backup_is_held(schedule->report, vm);
+}
+
 static void look(void *context)
 {
     struct node_schedule *schedule = context;
+    os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
+    update_holds(schedule);
     if (!schedule->on)
         return;
-    os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
+
     schedule_change_remember(schedule);
-    update_holds(schedule);
     work(schedule);
     work(schedule->second);
 }

@@ -53,6 +53,9 @@ struct schedule_notice {
 bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn_vm_info *vm,
                           struct schedule_notice *notice);
 
+/* Whether the VM is on hold (hold.h), with or without a schedule. */
+bool node_schedule_holds(const struct node_schedule *schedule, const struct ppn_vm_info *vm);
+
 /* The current repository's location, or "" if there is no schedule or this machine may not know it. */
 const char *node_schedule_repository(const struct node_schedule *schedule);
 /* {"schedule": ... or null, "vms": [...]}, as in openapi.yaml. NULL: out of memory. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/action_table.h"
 
+#include "daemon/api/hold_guard.h"
+
 #define ROUTE(action, ...) extern const struct node_action action;
 #include "routes.def"
 #undef ROUTE
@@ -19,7 +21,9 @@ const struct node_action *node_action_of(const struct api_route *route)
 
 void node_action_serve(void *flows, struct api_request *request)
 {
-    node_serve_action(flows, request, node_action_of(api_request_route(request)));
+    const struct node_action *action = node_action_of(api_request_route(request));
+    if (hold_guard_allows(flows, request, action))
+        node_serve_action(flows, request, action);
 }
 
 void node_actions_register(struct node_flows *flows)
