@@ -18,6 +18,7 @@ import folders_rollback
 from common import MIB, report, results
 
 FILES, DIRECTORIES, VERSIONS = 10000, 20, 30
+PARTS = "share", "import", "rollback"
 SOURCE = Path("/run/office")
 VOLUME = Path("/srv/folders")
 SHARES = {"plain": Path("/srv/plain"), "Shared": VOLUME / "data/Shared"}
@@ -76,37 +77,48 @@ def measure_room(login: str, chance: random.Random, paths: list[Path], empty: in
             (SOURCE / path).write_bytes(chance.randbytes((SOURCE / path).stat().st_size))
         smb(login, "Shared", ";".join(f"put {path} {path}" for path in changed))
         used, written = take_version()
-    report(f"room with {VERSIONS} versions / data", (used - empty) / data, f"of {data // MIB} MiB", most=1.4)
+    report(f"room with {VERSIONS} versions / data", (used - empty) / data,
+           f"{(used - empty) // MIB} MiB for {data // MIB} MiB", most=1.4)
     smb(login, "Shared", "rename office renamed")
     for what, before, after in zip(("versions", "copy"), (used, written), take_version()):
         report(f"a rename adds to the {what}, in %", 100 * (after - before) / data, f"{(after - before) >> 10} KiB",
                most=1)
 
 
+def measure_share(login: str, mean_kib: int) -> None:
+    chance = random.Random(1)
+    paths, empty = make_files(chance, mean_kib), shutil.disk_usage(VOLUME).used
+
+    def write(share: str, turn: int) -> None:
+        smb(login, share, f"prompt; recurse; lcd office; cd office; mput client-{turn}")
+        run("sync", "-f", SHARES[share])
+
+    def list_all(share: str, _: int) -> None:
+        if smb(login, share, "recurse; ls").count(".docx") != FILES:
+            sys.exit(f"bench: {share} lacks files")
+
+    for share in SHARES:
+        smb(login, share, "mkdir office")
+    compare("writing", write)
+    measure_room(login, chance, paths, empty)
+    compare("listing", list_all)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/bench folders")
     parser.add_argument("--login", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--kib", type=int, default=128, help="the mean size of a file, up to 190")
+    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="the parts to run")
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
-    chance = random.Random(1)
-    paths, empty = make_files(chance, options.kib), shutil.disk_usage(VOLUME).used
 
-    def write(share: str, turn: int) -> None:
-        smb(options.login, share, f"prompt; recurse; lcd office; cd office; mput client-{turn}")
-        run("sync", "-f", SHARES[share])
+    if "share" in options.only:
+        measure_share(options.login, options.kib)
+    if "import" in options.only:
+        folders_import.measure(options.login)
+    if "rollback" in options.only:
+        folders_rollback.measure(options.login)
 
-    def list_all(share: str, _: int) -> None:
-        if smb(options.login, share, "recurse; ls").count(".docx") != FILES:
-            sys.exit(f"bench: {share} lacks files")
-
-    for share in SHARES:
-        smb(options.login, share, "mkdir office")
-    compare("writing", write)
-    measure_room(options.login, chance, paths, empty)
-    compare("listing", list_all)
-    folders_import.measure(options.login)
-    folders_rollback.measure(options.login)
     if options.json:
         print(json.dumps({"schema": 1, "bench": "folders", "results": results}))
     return 0 if all(result["holds"] for result in results) else 1
