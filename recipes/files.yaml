@@ -166,6 +166,7 @@ status: files status
 action: files action
 report: files report "$PPN_SYNC"
 grow: files grow
+download: files download
 restore: if [ -n "$PPN_STAGE" ]; then files fetch "$PPN_STAGE"; else files restore; fi
 
 check: smbclient -A /var/lib/shared-folders/check-login '//127.0.0.1/check$' -c 'allinfo .' >/dev/null

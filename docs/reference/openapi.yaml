@@ -1680,6 +1680,20 @@ paths:
             application/json:
               schema: { type: object, required: [schema, user], properties: { schema: { type: integer, enum: [1] }, user: { type: string } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/download:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_download
+      x-from: members
+      summary: Downloads a file or a folder from a previous version that a running app keeps
+      description: Streams the output of the recipe's `download` script. Shared folders send a folder as a ZIP archive.
+      parameters:
+        - { name: path, in: query, required: true, schema: { type: string }, description: "For shared folders, `FOLDER/PATH`" }
+        - { name: version, in: query, required: true, schema: { type: string }, description: "For shared folders, an ID from the action `version-list`" }
+      responses:
+        "200": { $ref: '#/components/responses/GuestDownload' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logins:
     parameters:
       - { $ref: '#/components/parameters/vm' }

@@ -486,6 +486,12 @@ restore() { # [STAGE]
     answer restore
 }
 
+# It only reads, and can take hours, so it takes no lock.
+download() {
+    need_script download
+    answer download
+}
+
 # ---- check, people and watch ----
 
 http_status() { # PORT
@@ -696,7 +702,7 @@ plan_parts() { # FOLDER
         END { for (verb in count) if (count[verb] > shown) print verb, count[verb] - shown, "more files" }'
     plan_values "$1"
     ! differs "$1/web" "$recipe/web" || echo "change the web port"
-    for name in preflight setup fetch update check people status action report grow restore; do
+    for name in preflight setup fetch update check people status action report grow restore download; do
         ! differs "$1/scripts/$name" "$recipe/scripts/$name" || echo "store the $name script"
     done
 }
@@ -955,13 +961,13 @@ case ${1-}:$# in
 plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
 apply:[23] | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
-status:1 | action:[23] | restore:[12] | grow:1) "$@" ;;
+status:1 | action:[23] | restore:[12] | download:1 | grow:1) "$@" ;;
 data:1) text_of "$recipe/data-folder" && echo ;;
 fetch:1 | update:1) run_detached $program "$1" ;;
 install:*) shift && install_packages "$@" ;;
 secret:1) new_secret ;;
 settings:1) names_in "$state/settings" | sed '/\.ppn-new$/d' ;;
 logins:1) text_of "$state/logins" ;;
-*) die "usage: ppn-app check|fetch|update|logins|settings|secret|status|data|grow|restore|watch," \
+*) die "usage: ppn-app check|fetch|update|logins|settings|secret|status|data|grow|restore|download|watch," \
     "ppn-app action NAME [PERSON], ppn-app install PACKAGE..., ppn-app plan|apply FOLDER" ;;
 esac

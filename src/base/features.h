@@ -60,6 +60,7 @@
 /* Features that first ship in the same release may share a bit. Never add an alias of a bit that has
  * been released, because the nodes of that release would claim the new feature. */
 #define PPN_FEATURE_RESUMABLE_RESTORES  PPN_FEATURE_BACKUP_VERIFICATION /* it sends a backup from any piece */
+#define PPN_FEATURE_APP_DOWNLOADS       PPN_FEATURE_SCRUB               /* it streams files from an app */
 #define PPN_FEATURE_TEST_OVERLAYS       PPN_FEATURE_BACKUP_VERIFICATION /* its restore tests boot from an overlay */
 #define PPN_FEATURE_VPN_RELAY           PPN_FEATURE_SCRUB               /* it relays the VPN, or serves it through a relay */
 /* clang-format on */

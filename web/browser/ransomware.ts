@@ -1,7 +1,7 @@
 // The owner recovers from ransomware without a terminal. tests/system/web/ransomware starts these steps.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { assertWrites, card, note, officeAddress, pictures, play, shownLogin, smb, succeeds, work } from "./folders-tools";
@@ -82,6 +82,8 @@ async function browse(page: Page): Promise<void> {
   await button(dialog, "Offers").click();
   await dialog.getByText("offer-1.docx", { exact: true }).waitFor();
   await pictures(page, "versions");
+  const [download] = await Promise.all([page.waitForEvent("download"), button(dialog, "Download offer-1.docx").click()]);
+  assert.deepEqual(readFileSync(await download.path()), readFileSync(join(ORIGINALS, "Offers/offer-1.docx")));
 
   await button(dialog, "Projects").click();
   await button(dialog, "Offers").waitFor();

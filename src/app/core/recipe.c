@@ -11,11 +11,12 @@
 
 #define KEYS                                                                                       \
     "name title description system cpus memory disk lan ports web address packages files "         \
-    "settings data preflight setup fetch update check people status action report grow restore"
+    "settings data preflight setup fetch update check people status action report grow restore "   \
+    "download"
 
-const char *const app_script_names[APP_SCRIPTS] = {"setup", "update",  "check",    "people",
-                                                   "fetch", "status",  "action",   "report",
-                                                   "grow",  "restore", "preflight"};
+const char *const app_script_names[APP_SCRIPTS] = {"setup", "update",  "check",     "people",
+                                                   "fetch", "status",  "action",    "report",
+                                                   "grow",  "restore", "preflight", "download"};
 
 struct reading {
     struct app_yaml *yaml;

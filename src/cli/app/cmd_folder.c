@@ -247,16 +247,17 @@ static const struct cli_option options[] = {
     {.include = vm_option},
     {0}};
 
-CLI_COMMAND(cli_folder, "folder",
-            "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME | "
-            "versions NAME[/PATH] [--at WHEN] | rollback NAME[/PATH] --to WHEN [OPTION]... | "
-            "rollback NAME[/PATH] --undo | purge NAME/PATH",
-            "Adds, changes, removes or rolls back a shared folder", .run = run_folder,
-            .options = options, .arguments = {2, 2, "add change rm restore " FOLDER_VERSION_VERBS},
-            .note = "People you do not name keep their permissions. Giving someone access to a "
-                    "folder also gives them access to the app. The rm subcommand does not delete "
-                    "files immediately, so you can undo it with restore.",
-            .examples = "ppn folder add payroll --write anna --read ben\n"
-                        "ppn folder change payroll --none ben\n"
-                        "ppn folder rm payroll\n"
-                        "ppn folder rollback Shared/Offers --to 2026-01-31\n");
+CLI_COMMAND(
+    cli_folder, "folder",
+    "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME | "
+    "versions NAME[/PATH] [--at WHEN [--download]] | rollback NAME[/PATH] --to WHEN [OPTION]... | "
+    "rollback NAME[/PATH] --undo | purge NAME/PATH",
+    "Adds, changes, removes or rolls back a shared folder", .run = run_folder, .options = options,
+    .arguments = {2, 2, "add change rm restore " FOLDER_VERSION_VERBS},
+    .note = "People you do not name keep their permissions. Giving someone access to a "
+            "folder also gives them access to the app. The rm subcommand does not delete "
+            "files immediately, so you can undo it with restore.",
+    .examples = "ppn folder add payroll --write anna --read ben\n"
+                "ppn folder change payroll --none ben\n"
+                "ppn folder rm payroll\n"
+                "ppn folder rollback Shared/Offers --to 2026-01-31\n");

@@ -9,6 +9,7 @@
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
 #include "cli/common/cli_task.h"
 
 #define BEFORE_ALARM "before-alarm"
@@ -17,7 +18,7 @@ enum { POLL_S = 2, LABEL_SIZE = 16 };
 
 static struct {
     const char *to, *at, *place;
-    bool backup, dry_run, undo, yes;
+    bool backup, download, dry_run, undo, yes;
 } given;
 
 const struct cli_option folder_version_options[] = {
@@ -31,6 +32,8 @@ const struct cli_option folder_version_options[] = {
     {"--dry-run", "only list the files that the rollback would change", .flag = &given.dry_run},
     {"--undo", "undo the last rollback of this folder or path", .flag = &given.undo},
     {"--at WHEN", "with versions: list the files in this version", .text = &given.at},
+    {"--download", "with --at: write the file to standard output, or a folder as a ZIP archive",
+     .flag = &given.download},
     CLI_YES_OPTION(&given.yes),
     {0}};
 
@@ -59,6 +62,8 @@ int folder_versions_check(struct cli *cli)
         return cli_usage(cli, "--backup, --from and --dry-run apply only to rollback --to");
     if (given.at != NULL && !is_verb(cli, "versions"))
         return cli_usage(cli, "--at applies only to versions");
+    if (given.download && (given.at == NULL || cli->json || isatty(STDOUT_FILENO)))
+        return cli_usage(cli, "--download needs --at WHEN and > FILE, and cannot print JSON");
     if (!is_when(given.to) || !is_when(given.at))
         return cli_usage(cli, "WHEN must be an ID, " BEFORE_ALARM
                               ", or a time such as 2026-01-31 or \"2026-01-31 14:00\"");
@@ -116,6 +121,36 @@ static int fetch_backup(struct cli *cli, const char *vm, const char *path)
     json_t *body =
         json_pack("{ss ss ss so}", "path", path, "backup", id, "place", place, "stage", label);
     return cli_task_run_on(cli, &task, vm, "put-back", body, NULL);
+}
+
+/* ---- downloads ---- */
+
+static bool write_out(void *context, struct ppn_slice bytes)
+{
+    (void)context;
+    return fwrite(bytes.data, 1, bytes.size, stdout) == bytes.size;
+}
+
+static int download(struct cli *cli, const char *vm)
+{
+    char route[API_TARGET_MAX], path[API_TARGET_MAX], version[API_TARGET_MAX];
+    char target[API_TARGET_MAX];
+    const size_t prefix = strlen("/v1//");
+    if (!cli_target(route, sizeof(route), "vms", vm, "/download") ||
+        !cli_target(path, sizeof(path), "", cli->args[1], "") ||
+        !cli_target(version, sizeof(version), "", cli_text(cli->body, "version"), "") ||
+        snprintf(target, sizeof(target), "%s?path=%s&version=%s", route, path + prefix,
+                 version + prefix) >= (int)sizeof(target))
+        return cli_usage(cli, "the path is too long; download a folder above it");
+
+    struct api_client_call call = {.method = API_GET, .target = target, .on_bytes = write_out};
+    struct api_client_failure failure;
+    api_client_timeout(cli_api(cli), 0);
+    enum ppn_error error = cli_request(cli, &call, NULL, &failure);
+    if (cli_finish(CLI_OK) != CLI_OK)
+        return cli_fail(cli, PPN_ERROR_IO, CLI_NO_ADVICE,
+                        "the download could not be saved; check the free disk space");
+    return error == PPN_OK ? CLI_OK : cli_failed(cli, &failure);
 }
 
 /* ---- jobs ---- */
@@ -196,6 +231,8 @@ static int use_versions(struct cli *cli, const char *vm, const json_t *status)
 
     if (when == NULL || code != CLI_OK)
         return code;
+    if (given.download)
+        return download(cli, vm);
     return given.to != NULL ? roll_back(cli, vm, status)
                             : app_act(cli, vm, "version-files", cli->body, true);
 }

@@ -96,6 +96,8 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
     uint32_t own_count = config.fd_count;
     if (command->input_fd > 0)
         config.fds[config.fd_count++] = (struct os_child_fd){command->input_fd, STDIN_FILENO};
+    if (command->output_fd > 0)
+        config.fds[config.fd_count++] = (struct os_child_fd){command->output_fd, STDOUT_FILENO};
     if (error == PPN_OK)
         error = os_child_spawn(loop, &config, done, context, child, failure);
     for (uint32_t i = 0; i < own_count; i++)

@@ -21,6 +21,7 @@ struct vm_command {
     const char *line;       /* from VM_COMMAND_AS_ROOT; values belong in `input` */
     struct ppn_slice input; /* the script's standard input */
     int input_fd;           /* if above 0, it takes the place of `input`; the caller closes it */
+    int output_fd;          /* if above 0, it gets the standard output; the caller closes it */
     size_t output_max;      /* how much is kept of each stream, from its start; 0: nothing */
     uint32_t timeout_s;     /* for the login and the script together */
 };

@@ -1,5 +1,6 @@
 // Browses the previous versions of shared folders.
 import { useState } from "preact/hooks";
+import { path } from "../../api/client";
 import { Dialog, FormDialog, Note, Select, toast } from "../../ui";
 import { Files, type Listing } from "../shared/Files";
 import { Opens } from "../shared/Opens";
@@ -51,6 +52,7 @@ function VersionFiles({ app, onClose }: { app: App; onClose: () => void }) {
     const asked = new URLSearchParams(query);
     return app.act<Listing>("version-files", { ...Object.fromEntries(asked), recursive: asked.has("recursive"), name, version });
   };
+  const downloadUrl = (names: string[]) => path`/v1/vms/${app.vm.id}/download?path=${[name, ...names].join("/")}&version=${version ?? ""}`;
   const buttons = (names: string[]) =>
     version && <ItemButtons app={app} item={{ name, path: names.join("/") }} version={version} onStarted={onClose} />;
 
@@ -58,7 +60,7 @@ function VersionFiles({ app, onClose }: { app: App; onClose: () => void }) {
     <Dialog title="Previous versions" wide onClose={onClose}>
       <Select label="Folder" value={name} options={folders} onChange={setName} />
       {field}
-      {version && <Files key={name} route={version} top={name} own={{ list, buttons }} />}
+      {version && <Files key={name} route={version} top={name} own={{ list, downloadUrl, buttons }} />}
     </Dialog>
   );
 }

@@ -43,7 +43,11 @@ interface Props {
   /** The VM that takes files back, and what `route` stands for. */
   back?: { vm: string; backup?: string; snapshot?: string };
   /** For files that an app lists itself, with its own buttons. `route` then only tells one source from another. */
-  own?: { list: (query: string) => Promise<Listing>; buttons: (names: string[]) => ComponentChildren };
+  own?: {
+    list: (query: string) => Promise<Listing>;
+    downloadUrl: (names: string[]) => string;
+    buttons: (names: string[]) => ComponentChildren;
+  };
 }
 
 /** More rows would make the page slow. The search finds the others. */
@@ -121,7 +125,6 @@ interface RowProps {
   onOpen: () => void;
   onDownload: () => Promise<void>;
   onPutBack: (() => Promise<void>) | undefined;
-  /** They replace the usual buttons. */
   buttons: ComponentChildren;
 }
 
@@ -155,7 +158,7 @@ function Row({ entry, where, onOpen, onDownload, onPutBack, buttons }: RowProps)
         </Button>
       )}
       {buttons}
-      {whole && !buttons && (
+      {whole && (
         <Button small kind="quiet" label={`Download ${entry.name}`} onClick={onDownload}>
           Download
         </Button>
@@ -165,7 +168,7 @@ function Row({ entry, where, onOpen, onDownload, onPutBack, buttons }: RowProps)
 }
 
 /** Downloads and puts back. If a folder has unreadable entries, `lacking` names them, and offers the rest. */
-function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof useList>["list"]) {
+function useFetch({ route, place, top, back, own }: Props, list: ReturnType<typeof useList>["list"]) {
   const [lacking, setLacking] = useState<Lacking>();
   const [outcome, setOutcome] = useState<{ message?: string; error?: ApiError }>();
   const { task, run } = useTask();
@@ -180,18 +183,16 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
   };
   const download = async (names: string[], folder: boolean, skip = 0): Promise<void> => {
     const name = names.at(-1) ?? top;
-    await list(query(names, place), signal);
+    const url = own?.downloadUrl(names) ?? `${route}/download${query(names, place)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`;
+    const others = own ? "another version or a backup" : "another backup or snapshot";
+    if (!own) await list(query(names, place), signal);
     try {
-      const blob = await (
-        await send("GET", `${route}/download${query(names, place)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`, undefined, signal)
-      )
-        .blob()
-        .catch(() => {
-          throw new ApiError("io", `The download of ${name} was interrupted. If this happens again, try another backup or snapshot.`);
-        });
+      const blob = await (await send("GET", url, undefined, signal)).blob().catch(() => {
+        throw new ApiError("io", `The download of ${name} was interrupted. If this happens again, try ${others}.`);
+      });
       save(blob, name + (skip > 0 ? ".incomplete" : "") + (folder ? ".zip" : ""));
     } catch (thrown) {
-      if (!folder || !(await offerRest(names, skip, "Download", (more) => download(names, true, more)))) throw thrown;
+      if (own || !folder || !(await offerRest(names, skip, "Download", (more) => download(names, true, more)))) throw thrown;
     }
   };
   const putBack = async (names: string[], folder: boolean, skip = 0): Promise<void> => {
@@ -351,8 +352,7 @@ export function Files(props: Props) {
       <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
       {hidden > 0 && (
         <p class="hint">
-          {count(hidden, "more entry", "more entries")} not shown.{" "}
-          {props.own ? "Search to find them." : "Search, or download the whole folder."}
+          {count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.
         </p>
       )}
     </div>
