@@ -350,11 +350,7 @@ export function Files(props: Props) {
       )}
       {data && !searching && found.length === 0 && <p class="muted">Nothing here.</p>}
       <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
-      {hidden > 0 && (
-        <p class="hint">
-          {count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.
-        </p>
-      )}
+      {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.</p>}
     </div>
   );
 }
