@@ -35,6 +35,16 @@ class Change(NamedTuple):
     lost_bytes: int = 0  # its size, if it was large and its content is gone (loss.py)
 
 
+def with_change(window: list[Change], change: Change) -> list[Change]:
+    """Add a file's first change, and its destruction after a later version, which still has the work in between."""
+    # Only a comparison with the same version can undo a loss, because a later one may have the destroyed file.
+    window = [old._replace(lost_bytes=change.lost_bytes) if (old.file, old.version) == (change.file, change.version)
+              else old for old in window]
+
+    losses = [old.lost_bytes for old in window if old.file == change.file]
+    return [*window, change] if not losses or (change.lost_bytes and not any(losses)) else window
+
+
 def without_earlier_work(changes: list[Change]) -> list[Change]:
     """Drop the few changes that came long before a burst, so that the suggested rollback keeps that ordinary work."""
     latest = changes[len(changes) // 2:]
@@ -61,10 +71,7 @@ class Detector:
 
         # A clock that goes back must not keep old changes in the window for years.
         window = [old for old in self.recent.get(login, []) if abs(change.time - old.time) <= WINDOW_S]
-        window = [old._replace(lost_bytes=change.lost_bytes) if old.file == change.file else old for old in window]
-        if all(old.file != change.file for old in window):
-            window.append(change)
-        self.recent[login] = window
+        window = self.recent[login] = with_change(window, change)
 
         lost = [old for old in window if old.lost_bytes]
         if self._is_mass_change(window):

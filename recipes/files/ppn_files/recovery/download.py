@@ -20,8 +20,8 @@ def write_archive(top: Path) -> None:
     archive = zipfile.ZipFile(sys.stdout.buffer, "w", strict_timestamps=False)
     for entry in browse.walk(top, recursive=True):
         if entry.is_file(follow_symlinks=False) or entry.is_dir(follow_symlinks=False):
-            name = os.fsencode(os.path.relpath(entry.path, top)).decode(errors="backslashreplace")
-            archive.write(entry.path, name.replace("\\x", "%").replace("\\", "%5c"))
+            name = os.fsencode(os.path.relpath(entry.path, top)).replace(b"\\", b"%5c")
+            archive.write(entry.path, name.decode(errors="backslashreplace").replace("\\x", "%"))
     archive.close()
 
 
