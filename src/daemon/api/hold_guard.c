@@ -19,7 +19,8 @@ static bool could_release(const struct api_request *request, const struct node_a
     struct ppn_slice text = api_request_body_bytes(request);
     json_auto_t *body = json_loadb((const char *)text.data, text.size, 0, NULL);
     return json_object_get(body, "app") != NULL ||
-           json_string_length(json_object_get(body, "iso")) > 0;
+           json_string_length(json_object_get(body, "iso")) > 0 ||
+           json_string_length(json_object_get(body, "iso2")) > 0;
 }
 
 bool hold_guard_allows(const struct node_flows *flows, struct api_request *request,
