@@ -56,6 +56,7 @@ static void add_file(struct ovf *ovf, const char **attributes)
 static void add_disk(struct ovf *ovf, const char **attributes)
 {
     const char *id = ovf_attribute(attributes, "fileRef");
+    const char *capacity = ovf_attribute(attributes, "capacity");
     const char *units = ovf_attribute(attributes, "capacityAllocationUnits");
     if (ovf->disk_count == UNPACK_OVF_FILES_MAX) {
         (void)ppn_fail(&ovf->failure, PPN_ERROR_TOO_BIG, "it is over the limit of %d disks",
@@ -65,10 +66,13 @@ static void add_disk(struct ovf *ovf, const char **attributes)
 
     struct ovf_disk *disk = &ovf->disks[ovf->disk_count++];
     (void)snprintf(disk->id, sizeof(disk->id), "%s", ovf_attribute(attributes, "diskId"));
-    disk->bytes =
-        ovf_bytes(ovf_attribute(attributes, "capacity"), units[0] != '\0' ? units : "byte");
-    if (id[0] == '\0')
+    if (id[0] == '\0') {
+        disk->bytes = ovf_bytes(capacity, units[0] != '\0' ? units : "byte");
+        if (disk->bytes == 0)
+            ovf_hardware_doubt(&ovf->hardware, line_of(ovf->parser), "the size of an empty disk",
+                               capacity, units);
         return;
+    }
 
     for (size_t i = 0; i < ovf->file_count; i++) {
         if (strcmp(ovf->files[i].id, id) == 0) {

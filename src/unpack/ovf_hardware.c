@@ -98,8 +98,8 @@ uint64_t ovf_bytes(const char *quantity, const char *units)
 
 /* ---- devices ---- */
 
-static void doubt(struct ovf_hardware *hardware, unsigned long line, const char *what,
-                  const char *value, const char *units)
+void ovf_hardware_doubt(struct ovf_hardware *hardware, unsigned long line, const char *what,
+                        const char *value, const char *units)
 {
     if (hardware->unclear[0] == '\0')
         (void)snprintf(hardware->unclear, sizeof(hardware->unclear),
@@ -115,7 +115,7 @@ static struct ovf_interface *add_interface(struct ovf_hardware *hardware, const 
     if (address[0] == '\0' || hardware->interface_count == OVF_INTERFACES_MAX)
         return NULL;
     if (!ppn_mac_parse(address, one.mac)) {
-        doubt(hardware, line, "a MAC address", address, "");
+        ovf_hardware_doubt(hardware, line, "a MAC address", address, "");
         return NULL;
     }
 
@@ -145,11 +145,11 @@ static void add_item(struct ovf_hardware *hardware, const struct ovf_item *item)
     if (type == TYPE_CPU && quantity[0] != '\0') {
         hardware->cpus = number(quantity);
         if (hardware->cpus == 0)
-            doubt(hardware, item->line, "the number of CPUs", quantity, "");
+            ovf_hardware_doubt(hardware, item->line, "the number of CPUs", quantity, "");
     } else if (type == TYPE_MEMORY && quantity[0] != '\0') {
         hardware->memory_bytes = ovf_bytes(quantity, units[0] != '\0' ? units : "MiB");
         if (hardware->memory_bytes == 0)
-            doubt(hardware, item->line, "the memory", quantity, units);
+            ovf_hardware_doubt(hardware, item->line, "the memory", quantity, units);
     } else if (type == TYPE_ETHERNET) {
         (void)add_interface(hardware, item->values[OVF_ADDRESS], merit_of(item), item->line);
     } else if ((type == TYPE_DISK || type == TYPE_LOGICAL_DISK) &&

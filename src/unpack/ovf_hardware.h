@@ -61,6 +61,10 @@ void ovf_hardware_open(struct ovf_hardware *hardware, const char *name, const ch
 void ovf_hardware_text(struct ovf_hardware *hardware, const char *text, size_t size);
 void ovf_hardware_close(struct ovf_hardware *hardware);
 
+/* Notes a value that cannot be read. Only the first one is reported. */
+void ovf_hardware_doubt(struct ovf_hardware *hardware, unsigned long line, const char *what,
+                        const char *value, const char *units);
+
 /* A sort key for the disk with this id: the boot disk, the others by controller and port, and then
  * those that are not attached. */
 uint64_t ovf_hardware_disk_rank(const struct ovf_hardware *hardware, const char *id);

@@ -94,9 +94,10 @@ bool import_ovf(struct disk_work *work, bool apply, json_t *body)
     if (!work->ovf.found)
         return DISK_FAIL(work, "--from-ovf needs an OVA or an OVF file, not a disk or a folder");
     if (work->ovf.unclear[0] != '\0')
-        return DISK_FAIL(work,
-                         "in its OVF, %s; use --cpus, --memory and --mac instead of --from-ovf",
-                         work->ovf.unclear);
+        return DISK_FAIL(
+            work,
+            "in its OVF, %s; use --cpus, --memory, --mac and --data-disk instead of --from-ovf",
+            work->ovf.unclear);
 
     if (list[0] != '\0')
         disk_say(work, "using the settings of its OVF: %s", list);

@@ -95,6 +95,8 @@ Test(ovf, unclear_hardware_leaves_the_disks_usable)
 {
     expect(DISK(a) CPUS("", 2) ITEM(4, TAG(VirtualQuantity, "1,5") TAG(AllocationUnits, "GB")),
            "[a][line 1 gives the memory as \"1,5 GB\"]");
+    expect(DISK(a) "<Disk capacity='${size}'/>",
+           "[a][line 1 gives the size of an empty disk as \"${size}\"]");
     expect("<VirtualSystem/>\n<VirtualSystem/>", "[line 2 begins a second VM]");
 }
 
