@@ -184,6 +184,23 @@ static int resolve_disk_growth(struct cli *cli, const char *typed)
     return CLI_OK;
 }
 
+/* --no-lan also forgets a MAC address that the user chose. The command prints it, because the
+ * router's lease depends on it and it may be recorded nowhere else. */
+static int change_and_report_mac(struct cli *cli, const char *typed)
+{
+    bool leaves_lan = json_is_false(json_object_get(cli->body, "lan"));
+    json_auto_t *before = leaves_lan && !cli->json ? cli_vm_listed(cli, typed) : NULL;
+    const char *mac = cli_text(before, "mac");
+
+    int code = cli_change_vm(cli, typed, json_incref(cli->body));
+    if (code == CLI_OK && mac[0] != '\0')
+        (void)fprintf(stderr,
+                      "The VM gives up its MAC address. To use it again, run: ppn change %s "
+                      "--mac %s\n",
+                      cli_text(before, "name"), mac);
+    return code;
+}
+
 static bool alone;
 
 static int cmd_change(struct cli *cli)
@@ -199,7 +216,7 @@ static int cmd_change(struct cli *cli)
         code = cli_data_disks_resolve(cli, cli->args[0], cli->body);
     if (code == CLI_OK)
         code = cli_iso_add_files(cli, cli->body, false);
-    return code == CLI_OK ? cli_change_vm(cli, cli->args[0], json_incref(cli->body)) : code;
+    return code == CLI_OK ? change_and_report_mac(cli, cli->args[0]) : code;
 }
 
 static const struct cli_option resize_options[] = {
