@@ -12,6 +12,7 @@
 enum {
     TREE_DEPTH = 3, /* disk/G/N.SUM */
     ATTEMPTS = 3,
+    DAMAGED_RUNS = 2,
     BATCH_MIN = 32,
     BATCH_SHARE = 16, /* a larger batch is at most this fraction of the backup */
     FIXED_ARGUMENTS = 5,
@@ -29,15 +30,25 @@ static void download_path(const struct restic_source *source, uint32_t number,
 
 /* ---- through restic ---- */
 
-static enum ppn_error run(struct restic_job *job, const char *const *arguments,
-                          struct os_child_result *result)
+/* Damage counts only if a second run finds it too. A failed run leaves the pieces in `numbers`
+ * incomplete and read-only, so they must go before they count as downloaded or block the next run. */
+static enum ppn_error run(struct restic_source *source, const char *const *arguments,
+                          const uint32_t *numbers, uint32_t count, struct os_child_result *result)
 {
     const struct restic_call call = {.arguments = arguments};
-    enum ppn_error error = restic_child_run(job, &call, result);
+    char path[PATH_TEXT];
 
-    if (error == PPN_ERROR_CORRUPT)
-        error = restic_child_run(job, &call, result);
-    return error == PPN_ERROR_CORRUPT ? restic_job_damaged(job, job->words) : error;
+    for (unsigned attempt = 0; attempt < DAMAGED_RUNS; attempt++) {
+        enum ppn_error error = restic_child_run(source->job, &call, result);
+
+        for (uint32_t i = 0; error != PPN_OK && i < count; i++) {
+            download_path(source, numbers[i], path);
+            (void)unlink(path);
+        }
+        if (error != PPN_ERROR_CORRUPT)
+            return error;
+    }
+    return restic_job_damaged(source->job, source->job->words);
 }
 
 static enum ppn_error list_with_restic(struct restic_source *source)
@@ -45,7 +56,7 @@ static enum ppn_error list_with_restic(struct restic_source *source)
     const char *const arguments[] = {"ls", "--no-lock", restic_job_text(source->job, "snapshot"),
                                      NULL};
     struct os_child_result result;
-    if (run(source->job, arguments, &result) != PPN_OK)
+    if (run(source, arguments, NULL, 0, &result) != PPN_OK)
         return source->job->failure.code;
 
     restic_pieces_add_listed(&source->pieces, (const char *)result.out.data);
@@ -69,13 +80,7 @@ static enum ppn_error download(struct restic_source *source, const uint32_t *num
         arguments[FIXED_ARGUMENTS + i] = includes[i];
     }
 
-    /* A failed run leaves incomplete files, which must not count as downloaded. */
-    enum ppn_error error = run(source->job, arguments, NULL);
-    for (uint32_t i = 0; error != PPN_OK && i < count; i++) {
-        download_path(source, numbers[i], target);
-        (void)unlink(target);
-    }
-    return error;
+    return run(source, arguments, numbers, count, NULL);
 }
 
 /* ---- directly ---- */
