@@ -494,6 +494,12 @@ static void forgets_sinks(void)
 {
     char name[16];
     struct consumer other = {.name = name};
+
+    /* Earlier parts killed QEMU, which can leak a cluster. Only leaks of the bitmaps count here. */
+    stop_guest(SIGTERM);
+    CHECK(RUN("qemu-img", "check", "-q", "-rleaks", node_file(here, "vms", "disk.qcow2")));
+    start_guest();
+
     for (int i = 0; i < 2 * VM_INCREMENT_CONSUMERS_MAX + 2; i++) {
         (void)snprintf(name, sizeof(name), "other-%d", (uint8_t)i);
         other.stalls = true; /* it has its bitmap without reading the whole disk */
