@@ -19,6 +19,7 @@ struct slot {
     struct ppn_node_id device;
     char nonce[PASSKEY_NONCE_TEXT]; /* "": none */
     struct ppn_instant nonce_until, reading_until;
+    struct ppn_node_id reader; /* the mark of the passkey that approved the reading */
 };
 
 struct node_passkeys {
@@ -105,6 +106,14 @@ const json_t *passkey_of(const struct node_flows *flows, const struct node_devic
     return NULL;
 }
 
+bool passkey_is_current(const struct node_flows *flows, const struct node_device *device,
+                        const struct ppn_node_id *mark)
+{
+    const struct admission_passkey passkey = admission_passkey_of(flows->pool->log, &device->id);
+
+    return passkey.exists && ppn_node_id_equal(&passkey.mark, mark);
+}
+
 /* ---- nonces and reading ---- */
 
 static struct slot *find_slot(const struct node_flows *flows, const struct node_device *device)
@@ -150,25 +159,27 @@ bool passkey_take_nonce(const struct node_flows *flows, const struct node_device
     return same && !ppn_due(slot->nonce_until, os_now(flows->pool->loop));
 }
 
-void passkey_let_read(const struct node_flows *flows, const struct node_device *device)
+void passkey_let_read(const struct node_flows *flows, const struct node_device *device,
+                      const struct ppn_node_id *mark)
 {
-    slot_for(flows, device)->reading_until =
+    struct slot *slot = slot_for(flows, device);
+
+    slot->reader = *mark;
+    slot->reading_until =
         ppn_after(os_now(flows->pool->loop), ppn_seconds(PASSKEY_READING_SECONDS));
 }
 
 bool passkey_may_read(const struct node_flows *flows, const struct node_device *device)
 {
     const struct slot *slot = find_slot(flows, device);
-    return slot != NULL && !ppn_due(slot->reading_until, os_now(flows->pool->loop));
+    return slot != NULL && !ppn_due(slot->reading_until, os_now(flows->pool->loop)) &&
+           passkey_is_current(flows, device, &slot->reader);
 }
 
-void passkey_let_import(const struct node_flows *flows, const struct node_device *device,
+void passkey_let_import(const struct node_flows *flows, const struct ppn_node_id *mark,
                         const char *vm)
 {
-    const struct admission_passkey passkey = admission_passkey_of(flows->pool->log, &device->id);
-
-    if (passkey.exists)
-        import_permit_add(&flows->passkeys->imports, &passkey.mark, vm, os_now(flows->pool->loop));
+    import_permit_add(&flows->passkeys->imports, mark, vm, os_now(flows->pool->loop));
 }
 
 bool passkey_may_import(const struct node_flows *flows, const struct node_device *device,

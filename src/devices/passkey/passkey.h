@@ -34,6 +34,10 @@ bool passkey_caller(const struct node_call *call, struct node_device *device);
 const json_t *passkey_of(const struct node_flows *flows, const struct node_device *device,
                          struct ppn_failure *failure);
 
+/* Whether the log still names the passkey with this mark. Every approval ends when it does not. */
+bool passkey_is_current(const struct node_flows *flows, const struct node_device *device,
+                        const struct ppn_node_id *mark);
+
 /* A device has one nonce. Taking it uses it up, also if the text is wrong. */
 void passkey_new_nonce(const struct node_flows *flows, const struct node_device *device,
                        char nonce[static PASSKEY_NONCE_TEXT]);
@@ -41,11 +45,12 @@ bool passkey_take_nonce(const struct node_flows *flows, const struct node_device
                         const char *nonce);
 
 /* One approval covers all GET requests of the device for PASSKEY_READING_SECONDS. */
-void passkey_let_read(const struct node_flows *flows, const struct node_device *device);
+void passkey_let_read(const struct node_flows *flows, const struct node_device *device,
+                      const struct ppn_node_id *mark);
 bool passkey_may_read(const struct node_flows *flows, const struct node_device *device);
 
 /* One approval covers all requests of one import (import_permit.h). */
-void passkey_let_import(const struct node_flows *flows, const struct node_device *device,
+void passkey_let_import(const struct node_flows *flows, const struct ppn_node_id *mark,
                         const char *vm);
 bool passkey_may_import(const struct node_flows *flows, const struct node_device *device,
                         const struct api_request *request);

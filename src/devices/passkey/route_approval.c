@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/passkeys.h"
 #include "api/api_internal.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -143,6 +144,7 @@ struct checking {
     const struct node_flows *flows;
     struct api_request *request;
     struct node_device device;
+    struct ppn_node_id mark; /* of the passkey whose signature is being checked */
     json_t *order;
     struct os_child *child;
 };
@@ -168,11 +170,14 @@ static void on_checked(void *context, const struct os_child_result *result)
         check_sealed(checking->flows, checking->request, &asked, &failure) != PPN_OK) {
         ppn_log(PPN_LOG_WARN, "approval-refused", "device=%s", checking->device.name);
         api_reply_failure(checking->request, &failure);
+    } else if (!passkey_is_current(checking->flows, &checking->device, &checking->mark)) {
+        api_reply_error(checking->request, PPN_ERROR_STALE,
+                        "the passkey of this device has just been withdrawn; reload the page");
     } else if (asked.method == API_GET) {
-        passkey_let_read(checking->flows, &checking->device);
+        passkey_let_read(checking->flows, &checking->device, &checking->mark);
         api_reply_done(checking->request, NULL);
     } else if (imported_vm(&asked) != NULL) {
-        passkey_let_import(checking->flows, &checking->device, imported_vm(&asked));
+        passkey_let_import(checking->flows, &checking->mark, imported_vm(&asked));
         api_reply_done(checking->request, NULL);
     } else {
         approved_run(checking->flows, checking->request, checking->device.name, &asked);
@@ -209,8 +214,13 @@ static void approve(const struct node_call *call)
         api_reply_failure(call->request, &failure);
         return;
     }
-    *checking = (struct checking){call->flows, call->request, device, json_incref(call->body),
-                                  checking->child};
+    *checking =
+        (struct checking){.flows = call->flows,
+                          .request = call->request,
+                          .device = device,
+                          .mark = admission_passkey_of(call->flows->pool->log, &device.id).mark,
+                          .order = json_incref(call->body),
+                          .child = checking->child};
     api_request_watch(call->request, &(struct api_watch){.context = checking, .gone = on_gone});
 }
 
