@@ -361,6 +361,15 @@ static void answer(const struct node_call *call, enum ppn_error error)
     look_at_disk(waiting);
 }
 
+/* The holder of a sealed VM's replica can plant an interface and its MAC address in the record. A
+ * request therefore approves an address only if it adds the interface or names the address. */
+static bool approves_lan(const struct ppn_vm_config *old, const struct ppn_vm_change *change)
+{
+    bool repeats = old->demand.lan && change->to.demand.lan && !gives(change, "mac");
+
+    return ppn_vm_changes_lan(change) && !(repeats && ppn_config_sealed(old));
+}
+
 static void store(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
@@ -389,7 +398,7 @@ static void store(const struct node_call *call)
         next.revision = info->config.revision + 1;
 
     struct vm_host *host = node_own_vms_host(flows->own_vms);
-    answer(call, ppn_vm_changes_lan(&arguments->change)
+    answer(call, approves_lan(&info->config, &arguments->change)
                      ? vm_host_change_lan(host, &info->id, &next, &ownership)
                      : vm_host_change(host, &info->id, &next, &ownership));
 }

@@ -185,7 +185,8 @@ static int resolve_disk_growth(struct cli *cli, const char *typed)
 }
 
 /* --no-lan also forgets a MAC address that the user chose. The command prints it, because the
- * router's lease depends on it and it may be recorded nowhere else. */
+ * router's lease depends on it and it may be recorded nowhere else. A sealed VM is the exception,
+ * because --no-lan is also the remedy for an address that somebody has planted. */
 static int change_and_report_mac(struct cli *cli, const char *typed)
 {
     bool leaves_lan = json_is_false(json_object_get(cli->body, "lan"));
@@ -193,7 +194,7 @@ static int change_and_report_mac(struct cli *cli, const char *typed)
     const char *mac = cli_text(before, "mac");
 
     int code = cli_change_vm(cli, typed, json_incref(cli->body));
-    if (code == CLI_OK && mac[0] != '\0')
+    if (code == CLI_OK && mac[0] != '\0' && !cli_flag(before, "sealed"))
         (void)fprintf(stderr,
                       "The VM gives up its MAC address. To use it again, run: ppn change %s "
                       "--mac %s\n",
