@@ -170,7 +170,8 @@ static enum ppn_error make_arrival(struct clone *clone, struct ppn_failure *fail
     struct vm_prepare prepare = {.spec = spec_of(clone),
                                  .kvm = clone->order.isolation != PPN_ISOLATION_TCG,
                                  .isolation = clone->order.isolation,
-                                 .created_unix_ms = os_clock_wall().unix_ms};
+                                 .created_unix_ms = os_clock_wall().unix_ms,
+                                 .imported = clone->kind != NODE_CLONE};
     /* Another request may have taken the room while this task was written. */
     if (!node_task_resumed(clone->task) &&
         node_clone_fit(flows, &prepare.spec->id, &clone->order, failure) != PPN_OK)

@@ -13,10 +13,14 @@ enum {
     GIB_SHIFT = 30
 };
 
-/* A creation time in the future means that the clock is wrong, so the VM may be old. */
+/* An imported server is never a throwaway, however new it is here. A negative lifetime means that
+ * the clock is wrong, so the VM may be old. The hours are rounded, which allows for a lifetime of -1. */
 static bool is_throwaway(const struct vm_trash_entry *entry)
 {
-    return entry->age_hours >= 0 && entry->age_hours - entry->trash_hours < THROWAWAY_HOURS;
+    int64_t lifetime_hours = entry->age_hours - entry->trash_hours;
+
+    return !entry->imported && entry->age_hours >= 0 && lifetime_hours >= -1 &&
+           lifetime_hours < THROWAWAY_HOURS;
 }
 
 static bool is_older(const struct vm_trash_entry *a, const struct vm_trash_entry *b)
@@ -36,17 +40,20 @@ bool vm_eviction_allowed(enum vm_shortage shortage, const struct vm_trash_entry 
     return shortage == VM_SHORT_OF_SLOTS || is_throwaway(entry);
 }
 
-/* Unless the disk is full, short-lived and small VMs go first, so that throwaways displace each
- * other and not a server that was removed yesterday. */
+/* Throwaways go first, so that they displace each other and not a server that was removed yesterday.
+ * The latest removals go last, because a mistake is usually noticed soon. A slot or an address costs
+ * the same for any VM, so there a small disk goes before a large one. */
 bool vm_eviction_precedes(enum vm_shortage shortage, const struct vm_trash_entry *a,
                           const struct vm_trash_entry *b)
 {
     uint64_t a_gib = a->used_bytes >> GIB_SHIFT, b_gib = b->used_bytes >> GIB_SHIFT;
 
-    if (shortage == VM_SHORT_OF_SPACE)
-        return is_older(a, b);
     if (is_throwaway(a) != is_throwaway(b))
         return is_throwaway(a);
+    if (shortage == VM_SHORT_OF_SPACE || shortage == VM_SHORT_OF_SPARE_SPACE)
+        return is_older(a, b);
+    if (a->spared != b->spared)
+        return b->spared;
     return a_gib != b_gib ? a_gib < b_gib : is_older(a, b);
 }
 

@@ -17,8 +17,9 @@ enum vm_shortage {
 };
 
 struct vm_trash_entry {
-    bool kept;   /* a failover has left it behind, or a task holds it */
-    bool spared; /* it has just been removed */
+    bool kept;     /* a failover has left it behind, or a task holds it */
+    bool imported; /* or restored from a backup */
+    bool spared;   /* it has just been removed */
     struct ppn_instant spared_until;
     uint32_t trash_hours;
     int64_t age_hours; /* since its creation; negative if the clock is wrong */

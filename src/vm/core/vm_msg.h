@@ -53,6 +53,7 @@ struct vm_record {
     bool want_running; /* the owner's wish; a crash or a power cut does not change it */
     bool removing;     /* it is being moved to the trash, or deleted from it */
     bool served;       /* ran once; before that, a failure makes the request try another node */
+    bool imported;     /* an import or a restore created it, so its data is older than the VM */
     enum vm_disk disk;
     enum vm_setup setup;
     uint32_t trash_hours;     /* hours in the trash, counted while ppn-node ran */

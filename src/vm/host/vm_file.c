@@ -49,6 +49,7 @@ static const struct ppn_field rows[] = {
     {RECORD(login_secret, "login_secret", BYTES), .flags = STORED},
     {RECORD(login_sealed, "login_sealed", BYTES), .flags = ADDED | PPN_FIELD_RARE},
     {RECORD(encrypting, "encrypting", BOOL), .flags = ADDED | PPN_FIELD_RARE},
+    {RECORD(imported, "imported", BOOL), .flags = ADDED | PPN_FIELD_RARE},
     {RECORD(verified_update, "verified_update", BYTES), .flags = ADDED | PPN_FIELD_RARE},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};

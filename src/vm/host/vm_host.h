@@ -143,6 +143,7 @@ struct vm_prepare {
     bool kvm;
     enum ppn_isolation isolation;
     int64_t created_unix_ms;
+    bool imported; /* as in struct vm_record */
     vm_prepared_fn *done;
     void *context;
 };

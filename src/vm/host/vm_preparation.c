@@ -281,6 +281,7 @@ enum ppn_error vm_host_new_record(struct vm_host *host, const struct vm_prepare 
         .status.ready = ppn_demand_by_hand(demand),
         .status.no_cloud_init = ppn_demand_by_hand(demand),
         .kvm = prepare->kvm,
+        .imported = prepare->imported,
     };
     if (demand->disk_bytes == 0)
         record->config.demand.disk_bytes = image->virtual_bytes;

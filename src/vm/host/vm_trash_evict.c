@@ -20,6 +20,7 @@ static struct vm_trash_entry entry_of(const struct vm_instance *instance)
 
     return (struct vm_trash_entry){
         .kept = record->ownership.standing == PPN_STANDING_SUPERSEDED || instance->vm.hold[0],
+        .imported = record->imported,
         .spared = !ppn_due(instance->spared_until, os_now(instance->host->loop)),
         .spared_until = instance->spared_until,
         .trash_hours = record->trash_hours,

@@ -13,7 +13,7 @@ struct vm_instance;
 /* Delivers VM_EVENT_PURGE to the chosen VM. */
 typedef void vm_event_fn(struct vm_instance *instance, enum vm_event_kind kind, const char *text);
 
-/* Deletes the oldest VM, unless it was removed within the last VM_TRASH_SPARED_S. */
+/* Deletes a VM that was not removed within the last VM_TRASH_SPARED_S, if there is one. */
 void vm_trash_evict_for_space(struct vm_host *host, vm_event_fn *send);
 /* The space that repeated calls of that function would free. */
 uint64_t vm_trash_evictable_bytes(const struct vm_host *host);

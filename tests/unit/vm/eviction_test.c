@@ -32,10 +32,36 @@ Test(eviction, only_a_throwaway_gives_up_its_address)
     cr_expect(vm_eviction_allowed(VM_SHORT_OF_SLOTS, &server));
 }
 
-Test(eviction, a_full_disk_takes_the_oldest_but_spares_the_latest)
+Test(eviction, an_imported_server_and_one_of_unknown_age_are_no_throwaways)
 {
-    cr_expect(vm_eviction_precedes(VM_SHORT_OF_SPACE, &server, &throwaway));
-    cr_expect_not(vm_eviction_precedes(VM_SHORT_OF_SPACE, &throwaway, &server));
+    const struct vm_trash_entry imported = {.imported = true};
+    const struct vm_trash_entry clock_set_back = {.age_hours = 96, .trash_hours = 120};
+
+    for (enum vm_shortage shortage = VM_SHORT_OF_SPARE_SPACE; shortage <= VM_SHORT_OF_ADDRESSES;
+         shortage++) {
+        cr_expect_not(vm_eviction_allowed(shortage, &imported));
+        cr_expect_not(vm_eviction_allowed(shortage, &clock_set_back));
+    }
+}
+
+Test(eviction, a_small_vm_that_was_just_removed_goes_after_larger_throwaways)
+{
+    const struct vm_trash_entry large = {.used_bytes = 9 * GIB};
+    const struct vm_trash_entry mistake = {.spared = true, .spared_until = {.ns = 1}};
+
+    for (enum vm_shortage shortage = 0; shortage <= VM_SHORT_OF_ADDRESSES; shortage++) {
+        cr_expect(vm_eviction_precedes(shortage, &large, &mistake));
+        cr_expect_not(vm_eviction_precedes(shortage, &mistake, &large));
+    }
+}
+
+Test(eviction, a_full_disk_takes_throwaways_and_then_the_oldest_but_spares_the_latest)
+{
+    const struct vm_trash_entry later_server = {.age_hours = 1000, .trash_hours = 47};
+
+    cr_expect(vm_eviction_precedes(VM_SHORT_OF_SPACE, &throwaway, &server));
+    cr_expect(vm_eviction_precedes(VM_SHORT_OF_SPACE, &server, &later_server));
+    cr_expect_not(vm_eviction_precedes(VM_SHORT_OF_SPACE, &later_server, &server));
     cr_expect_not(vm_eviction_allowed(VM_SHORT_OF_SPACE, &(struct vm_trash_entry){.spared = true}));
 }
 

@@ -166,7 +166,7 @@ export function Remove({ vm, onClose }: VmDialog) {
       ) : (
         <p>
           {isOn(was) ? "The VM will be shut down and moved" : "The VM will be moved"} to the trash. You can restore it for seven days, or
-          less if the machine runs out of disk space. Backups are kept.
+          less if the machine runs out of disk space or the VM is less than a day old. Backups are kept.
         </p>
       )}
       {hasCopy(was) && (
