@@ -336,7 +336,7 @@ static void take(struct node_feed *feed)
     }
 
     node_feed_snapshots_taking(&feed->snapshots, &feed->core, &request);
-    if (!node_feed_sync_taking(&feed->sync))
+    if (!node_feed_sync_taking(&feed->sync, &request.new_point))
         on_taken(feed, NULL, &unclear);
     else if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);

@@ -62,10 +62,15 @@ static struct replica_sync_facts facts_of(const struct node_feed_sync *sync)
     return facts;
 }
 
-bool node_feed_sync_taking(struct node_feed_sync *sync)
+bool node_feed_sync_taking(struct node_feed_sync *sync, bool *new_point)
 {
     struct replica_sync_facts facts = facts_of(sync);
-    return replica_sync_taking(&sync->core, &facts);
+    if (!replica_sync_taking(&sync->core, &facts))
+        return false;
+
+    bool enabled = is_asked_for(vm_host_record(sync->flows->host, &sync->vm));
+    *new_point = replica_sync_needs_new_point(&sync->core, &sync->rounds->held, enabled);
+    return true;
 }
 
 /* ---- the tunnel and its probe ---- */

@@ -56,8 +56,8 @@ struct node_feed_sync {
 void node_feed_sync_step(struct node_feed_sync *sync, int64_t now_ms);
 /* Closes the tunnel, which ends its log. The sender stays. */
 void node_feed_sync_close(struct node_feed_sync *sync);
-/* See replica_sync_taking. */
-bool node_feed_sync_taking(struct node_feed_sync *sync);
+/* See replica_sync_taking and replica_sync_needs_new_point. */
+bool node_feed_sync_taking(struct node_feed_sync *sync, bool *new_point);
 /* See node_replicas_measured. */
 enum ppn_error node_feed_sync_measured(const struct node_feed_sync *sync, int64_t since_ms,
                                        int64_t patience_ms, struct ppn_failure *failure) PPN_CHECK;

@@ -147,12 +147,22 @@ bool replica_sync_taking(struct replica_sync *sync, const struct replica_sync_fa
     return sync->round.begun;
 }
 
+bool replica_sync_needs_new_point(struct replica_sync *sync, const struct replica_point *base,
+                                  bool enabled)
+{
+    if (enabled && replica_point_is_zero(&sync->logged))
+        sync->logged = *base;
+    return sync->round.log == 0 && !replica_point_is_zero(base) &&
+           replica_point_equal(&sync->logged, base);
+}
+
 void replica_sync_taken(struct replica_sync *sync, const struct replica_point *point)
 {
     PPN_ASSERT(sync->round.begun);
     sync->round.waits = true;
     if (sync->round.log == 0 || sync->round.log != sync->order.log)
         return;
+    sync->logged = *point;
     memcpy(sync->order.checkpoint.point, point->bytes, sizeof(point->bytes));
     sync->order.checkpoint.from = sync->round.from;
     sync->order.checkpoints++;

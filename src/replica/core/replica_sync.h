@@ -24,6 +24,8 @@
  *      while the log was live. `leased` stays until no lease names it.
  *   6. So if both voters still have that lease, the replica has every write that was flushed. Only
  *      then does a takeover say that nothing was lost. Otherwise it gives the last certain time.
+ *   7. A round without a log never confirms a point that has a checkpoint. The point may have a write
+ *      that the ended log lacks, and a replay would then undo that write.
  *
  * WHAT CAN FAIL
  *   the source dies, or both lose power   The holder has each flushed write.
@@ -106,6 +108,8 @@ struct replica_sync {
     uint64_t leased_serial; /* of the order that last changed `leased` */
     uint64_t offered;       /* the log that a lease may name, or 0 */
     struct replica_sync_round round;
+    struct replica_point
+        logged;      /* the last point that may have a checkpoint; zeros: none is known */
     bool superseded; /* the replica's point is later than the end of the last log */
 
     uint32_t failures;      /* since a log was last steady */
@@ -128,6 +132,10 @@ enum replica_sync_fit replica_sync_fit(const struct write_log_cost *cost, uint32
 
 /* Call it before a point is taken. False: it is unclear whether a log is live, so try again soon. */
 bool replica_sync_taking(struct replica_sync *sync, const struct replica_sync_facts *facts);
+/* Call it next. True: take a new point, even if nothing has changed since the holder's point `base`.
+ * `enabled`: the VM has synchronous replication, so an earlier daemon may have left a log. */
+bool replica_sync_needs_new_point(struct replica_sync *sync, const struct replica_point *base,
+                                  bool enabled);
 /* Call it once the point is taken, also if it is the same as before. A later step says `offer` or
  * `abandon`, unless replica_sync_cancel comes first. */
 void replica_sync_taken(struct replica_sync *sync, const struct replica_point *point);

@@ -440,7 +440,7 @@ static bool is_unchanged(const struct vm_increment_round *consumer,
                          const struct vm_instance *instance)
 {
     char mark[VM_INCREMENT_PACK_MARK];
-    if (!consumer->request.done || reads_all(&consumer->request) ||
+    if (!consumer->request.done || reads_all(&consumer->request) || consumer->request.new_point ||
         instance->vm.process != VM_PROCESS_NONE ||
         !ppn_request_id_equal(&consumer->request.point, &consumer->point) ||
         !same_stamp(consumer->stamp, stamp_of(instance)))

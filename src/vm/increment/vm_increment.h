@@ -122,6 +122,7 @@ struct vm_increment_request {
     struct ppn_request_id point;
     const char *checksums_path;   /* a table (vm_checksums.h); keep the file until `done` */
     bool freeze;                  /* freeze the guest's file systems, if it has the guest agent */
+    bool new_point;               /* never answer UNCHANGED, but take an empty increment */
     bool while_stopping;          /* do not wait for a guest that was asked to shut down */
     struct ppn_duration patience; /* how long to wait for other work on the VM; 0: for ever */
     vm_increment_done_fn *done;

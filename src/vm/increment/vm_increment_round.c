@@ -156,7 +156,8 @@ static void decide(struct vm_script *script)
     increment->frozen = session->off;
     const char *slash = strrchr(session->source, '/');
     bool same = slash && strcmp(slash + 1, session->contents) == 0;
-    if (same && session->data_bytes == 0 && session->request.filled_bytes == 0) {
+    if (same && session->data_bytes == 0 && session->request.filled_bytes == 0 &&
+        !session->request.new_point) {
         increment->outcome = VM_INCREMENT_UNCHANGED;
         increment->point = session->request.point;
         vm_script_return(script);

@@ -53,7 +53,9 @@ static void begin_taking(struct world *world)
     feed->has_point = feed->offers = false;
     feed->work_ms = after(world, 30, 3000);
     replica_sync_cancel(&feed->sync);
-    if (!replica_sync_taking(&feed->sync, &facts)) {
+    bool clear = replica_sync_taking(&feed->sync, &facts);
+    feed->new_point = replica_sync_needs_new_point(&feed->sync, &feed->rounds.held, true);
+    if (!clear) {
         fail(world, PPN_ERROR_BUSY);
     } else if (chance(world, 50)) {
         world->guest.next_ms = world->now_ms;
@@ -88,7 +90,7 @@ static void take_point(struct world *world)
     *next = (struct increment){.point = base.point, .disk = world->guest.file};
     for (unsigned i = 0; i < BLOCKS; i++)
         next->blocks |= (unsigned)(next->disk.blocks[i] != base.disk.blocks[i]) << i;
-    if (next->blocks != 0 || rounds->has_checksums) {
+    if (next->blocks != 0 || rounds->has_checksums || feed->new_point) {
         uint64_t id = ppn_random_u64(&world->random);
         memcpy(next->point.bytes, &id, sizeof(id));
     }

@@ -181,7 +181,7 @@ struct feed {
     uint64_t probed_log;
     int64_t ask_ms, probe_ends_ms, work_ms, attach_ms;
     bool has_point; /* the TAKE has cut `increment`, and has not reported it yet */
-    bool offers;
+    bool offers, new_point;
     struct increment increment;
     struct disk table;
 };

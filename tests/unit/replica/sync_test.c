@@ -114,3 +114,34 @@ Test(sync_pause, ends_with_another_holder_or_when_sync_is_switched_off)
     facts.wanted = true;
     cr_assert(pause_s() == 0 && !core.failed);
 }
+
+TestSuite(sync_points, .init = begin_probing);
+
+static bool needs_new_point(uint8_t base, bool enabled)
+{
+    cr_assert(replica_sync_taking(&core, &facts));
+    return replica_sync_needs_new_point(&core, &(struct replica_point){{base}}, enabled);
+}
+
+Test(sync_points, a_point_with_a_checkpoint_is_replaced_once_its_log_has_ended)
+{
+    facts.sender = (struct write_log_status){.log = 1, .live = true};
+    replica_sync_probed(&core, 1, now_ms);
+    cr_assert(step().begins);
+    cr_assert_not(needs_new_point(1, true));
+    replica_sync_taken(&core, &(struct replica_point){{2}});
+    cr_assert_not(needs_new_point(2, true), "a live log gets another checkpoint instead");
+
+    facts.sender.live = false;
+    cr_assert(step().broke);
+    cr_assert(needs_new_point(2, false));
+    cr_assert(needs_new_point(2, true), "also if that round was lost");
+    cr_assert_not(needs_new_point(3, true));
+}
+
+Test(sync_points, a_new_daemon_replaces_the_first_point_only_if_a_log_may_exist)
+{
+    cr_assert_not(needs_new_point(1, false));
+    cr_assert(needs_new_point(1, true));
+    cr_assert_not(needs_new_point(2, true));
+}

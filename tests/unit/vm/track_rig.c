@@ -316,6 +316,7 @@ static void request(struct consumer *consumer)
                                            .point = consumer->point,
                                            .checksums_path = sink_file(consumer, "sums"),
                                            .freeze = consumer->freeze,
+                                           .new_point = consumer->new_point,
                                            .patience = consumer->patience,
                                            .done = on_increment,
                                            .context = consumer,

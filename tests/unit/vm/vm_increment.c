@@ -161,6 +161,17 @@ static void takes_one_instant(void)
     puts("data, zeros and discards arrive, as of one instant");
 }
 
+static void gets_a_new_point_without_changes(void)
+{
+    struct ppn_request_id old_point = copy.point;
+
+    copy.new_point = true;
+    CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_TAKEN);
+    copy.new_point = false;
+    CHECK(copy.data_bytes == 0 && !ppn_request_id_equal(&copy.point, &old_point));
+    CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_UNCHANGED);
+}
+
 static void costs_what_changed(void)
 {
     guest_pauses(true);
@@ -171,6 +182,7 @@ static void costs_what_changed(void)
     CHECK(ppn_request_id_equal(&copy.increment.point, &copy.point));
     CHECK(ppn_before(before, copy.increment.taken));
     CHECK(untouched("disk.qcow2", disk) && untouched("", folder));
+    gets_a_new_point_without_changes();
     for (uint64_t i = 0; i < 32; i++)
         guest_io("write -q -P 7 %" PRIu64 " 4k",
                  copy.increment.disk_bytes / 32 * i / MIB * MIB + 64 * KIB);
@@ -382,6 +394,7 @@ static void follows_a_stopped_vm(void)
     CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_UNCHANGED);
     CHECK(sink_take(&backup, VM_INCREMENT_CHANGES) == VM_INCREMENT_UNCHANGED);
     CHECK(untouched("disk.qcow2", disk) && untouched("", folder));
+    gets_a_new_point_without_changes();
     CHECK(RUN("qemu-io", "-c", "write -q -P 3 1001M 1k", node_file(here, "vms", "disk.qcow2")));
     ask_and_return();
     start_guest();
