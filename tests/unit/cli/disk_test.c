@@ -182,12 +182,13 @@ Test(disk, an_ovf_gives_its_disks_and_firmware)
         size_t size =
             (size_t)sprintf(xml,
                             "%s<Envelope><%sFile %sid='cd' href='a.iso'/><File id='f' "
-                            "%shref='a&amp;b.vmdk'/><Disk/><%sDisk %sfileRef='f'/>%s%s</Envelope>",
+                            "%shref='a&amp;b.vmdk'/><Disk capacity='512'/>"
+                            "<%sDisk %sfileRef='f'/>%s%s</Envelope>",
                             PICK("", "\xef\xbb\xbf", "<?xml version='1.0'?>\r\n"), p, p, p, p, p,
                             PICK("<Config key='firmware' value='bios'/>", "<!-- efi -->"), uefi);
         found[0] = '\0';
         cr_assert_eq(unpack_ovf(slice_of(xml), collect, &failure), PPN_OK, "%s", failure.text);
-        cr_assert_str_eq(found, uefi[0] != '\0' ? "[a&b.vmdk][]" : "[a&b.vmdk]");
+        cr_assert_str_eq(found, uefi[0] != '\0' ? "[][a&b.vmdk][]" : "[][a&b.vmdk]");
         cr_assert_neq(unpack_ovf(ppn_slice(xml, below(size)), collect, &failure), PPN_OK);
     }
 }
