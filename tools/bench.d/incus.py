@@ -8,6 +8,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import signal
 import statistics
 import sys
@@ -17,6 +18,7 @@ from collections.abc import Callable
 from common import daemon, report, results
 from flushes import COMMIT_S, NODES, Cost, cost_of, pool, ppn, task_costs
 from incus_cluster import Cluster, cluster
+from incus_failures import compare_failures
 from resting import SETTLE_S, add_halting_image, run_halting
 
 IDLE_S = 40  # a multiple of the 10 s between the heartbeats of Incus
@@ -29,6 +31,10 @@ def cpu_ms(process: pathlib.Path) -> float:
     return (time.clock_gettime(cpu_clock) + ticks / os.sysconf("SC_CLK_TCK")) * 1000
 
 
+def pss_mib(process: pathlib.Path) -> float:
+    return int(re.findall(r"\nPss:\s*(\d+)", (process / "smaps_rollup").read_text())[0]) / 1024
+
+
 def wireguard_go(process: pathlib.Path) -> list[pathlib.Path]:
     """There is none if the kernel has WireGuard."""
     if (process / "comm").read_text() == "wireguard-go\n":
@@ -37,10 +43,15 @@ def wireguard_go(process: pathlib.Path) -> list[pathlib.Path]:
     return [found for pid in children for found in wireguard_go(process.with_name(pid))]
 
 
+def process_groups(incus: Cluster) -> list[list[pathlib.Path]]:
+    """The processes of ppn-node, wireguard-go and incusd."""
+    daemons = list(map(daemon, NODES))
+    return [daemons, [found for process in daemons for found in wireguard_go(process)], incus.daemons()]
+
+
 def compare_idle(incus: Cluster, what: str, seconds: int, goal: float) -> None:
     time.sleep(SETTLE_S)
-    daemons = list(map(daemon, NODES))
-    groups = daemons, [found for process in daemons for found in wireguard_go(process)], incus.daemons()
+    groups = process_groups(incus)
     before = [sum(map(cpu_ms, group)) for group in groups]
     time.sleep(seconds)
     own, mesh, theirs = ((sum(map(cpu_ms, group)) - used) * 60 / seconds / len(NODES)
@@ -51,8 +62,15 @@ def compare_idle(incus: Cluster, what: str, seconds: int, goal: float) -> None:
     report(f"idle CPU with {what}, only ppn-node", own / theirs, f"ppn-node {own:.0f}, wireguard-go {mesh:.0f}")
 
 
+def compare_memory(incus: Cluster) -> None:
+    own, mesh, theirs = (sum(map(pss_mib, group)) / len(NODES) for group in process_groups(incus))
+    report("idle memory (PSS)", (own + mesh) / theirs,
+           f"MiB for each member: ppn-node {own:.1f}, wireguard-go {mesh:.1f}, Incus {theirs:.1f}", most=1)
+
+
 def compare_empty(incus: Cluster, options: argparse.Namespace) -> None:
     compare_idle(incus, "no VMs", options.seconds, 0.7)
+    compare_memory(incus)
 
 
 def compare_stopped(incus: Cluster, options: argparse.Namespace) -> None:
@@ -105,12 +123,12 @@ def compare_tasks(incus: Cluster, options: argparse.Namespace, replicas: bool) -
 def main() -> None:
     parts: dict[str, Callable[[Cluster, argparse.Namespace], None]] = {
         "empty": compare_empty, "stopped": compare_stopped, "tasks": functools.partial(compare_tasks, replicas=False),
-        "replicated": functools.partial(compare_tasks, replicas=True)}
+        "replicated": functools.partial(compare_tasks, replicas=True), "failures": compare_failures}
     parser = argparse.ArgumentParser(prog="tools/bench incus", description=__doc__)
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--work", required=True, type=pathlib.Path, help=argparse.SUPPRESS)
     parser.add_argument("--only", nargs="+", choices=parts, default=list(parts))
-    parser.add_argument("--runs", type=int, default=5, help="of each task")
+    parser.add_argument("--runs", type=int, default=5, help="of each task and failure")
     parser.add_argument("--seconds", type=int, default=120, help="of each idle row")
     parser.add_argument("--vms", type=int, default=100, help="for the row of stopped VMs")
     options = parser.parse_args()

@@ -35,7 +35,7 @@ class Cluster:
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
         self.folders = [root / "srv" / node for node in NODES]
-        self.launchers: list[subprocess.Popen[bytes]] = []
+        self.launchers: dict[str, subprocess.Popen[bytes]] = {}
 
     def inside(self, node: str) -> list[str]:
         return ["chroot", str(self.root), "env", "-i", "PATH=/usr/libexec/incus:/usr/sbin:/usr/bin", "HOME=/root",
@@ -46,18 +46,18 @@ class Cluster:
 
     def daemons(self) -> list[pathlib.Path]:
         return [pathlib.Path("/proc", pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
-                for pid in (launcher.pid for launcher in self.launchers)]
+                for pid in (launcher.pid for launcher in self.launchers.values())]
 
     def start(self, node: str) -> None:
         with (self.root / f"{node}.log").open("wb") as log:
-            self.launchers.append(subprocess.Popen(
+            self.launchers[node] = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/ppn-{LAB.name}-{node}", "unshare", "--mount", "--uts", "--ipc", "--pid",
                  "--kill-child", "sh", "-c", CONFINE, self.root, *self.inside(node), "incusd"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def await_daemon(self, node: str) -> None:
         def is_ready() -> bool:
-            if self.launchers[NODES.index(node)].poll() is not None:
+            if self.launchers[node].poll() is not None:
                 sys.exit(f"bench: incusd ended: {(self.root / f'{node}.log').read_text()}")
             client = start_on(node, *self.inside(node), "incus", "admin", "waitready", "--timeout", 5)
             client.communicate()
@@ -65,10 +65,14 @@ class Cluster:
 
         until("incusd", is_ready)
 
+    def kill(self, node: str) -> None:
+        launcher = self.launchers.pop(node)
+        launcher.kill()
+        launcher.wait()
+
     def stop(self) -> None:
-        for launcher in self.launchers:
-            launcher.kill()
-            launcher.wait()
+        for node in list(self.launchers):
+            self.kill(node)
 
     def initialise(self, node: str, preseed: dict[str, object]) -> None:
         (self.root / "preseed").write_text(json.dumps(preseed))
