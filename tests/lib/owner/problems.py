@@ -39,9 +39,10 @@ def agreed_problems(lab: Lab, node: str) -> list[dict[str, Any]]:
     need(code == PROBLEMS_FOUND or all(one["severity"] != "error" for one in problems),
          f"on {node}, ppn doctor succeeds despite {listed}")
 
-    # The alerts cannot know how the VMs of a dead machine are.
-    lost = {name for code, name in listed if code == "vm-lost"}
-    expected = {(ALERT_KINDS[code], name) for code, name in listed if code in ALERT_KINDS and name not in lost}
+    # The alerts cannot know how the VMs of a dead machine are. An old disk in the trash may share such a VM's name.
+    lost = [one["subject"] for one in problems if one["code"] == "vm-lost"]
+    expected = {(ALERT_KINDS[one["code"]], one["subject"]["name"]) for one in problems
+                if one["code"] in ALERT_KINDS and one["subject"] not in lost}
     # Only the machine that retries a move knows that it is stuck. All machines know of a VM's failing merge.
     expected |= {("move-stuck", one["subject"]["name"]) for one in problems
                  if one["code"] == "move-stuck" and one["subject"]["type"] == "vm"}
