@@ -17,6 +17,7 @@
 #include "daemon/founded.h"
 #include "daemon/host_facts.h"
 #include "encryption/keys/keys.h"
+#include "failover/leases.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -165,10 +166,16 @@ static bool mesh_reaches(void *context, const struct ppn_node_id *member)
     return node_mesh_reaches(node->flows.mesh, member);
 }
 
+static void on_peer_proven(void *context, const struct ppn_node_id *member, uint64_t boot)
+{
+    const struct node *node = context;
+    node_leases_connected(node->flows.leases, member, boot);
+}
+
 static enum ppn_error open_flows(struct node *node, struct ppn_failure *failure)
 {
     const struct node_membership_hooks membership = {on_self, learn_path, open_mesh};
-    const struct node_peers_hooks peers = {node, node_dispatch, mesh_reaches};
+    const struct node_peers_hooks peers = {node, node_dispatch, mesh_reaches, on_peer_proven};
     const struct node_mesh_hooks mesh = {node, on_mesh_ready, on_mesh_reset, on_mesh_routed};
     const struct node_filter_hooks filter = {node, open_mesh};
     node->flows.peers = node_peers_new(&node->pool, &peers);

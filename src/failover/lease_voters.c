@@ -188,6 +188,15 @@ void node_voters_receive(struct node_voters *voters, const struct ppn_node_id *f
         node_lease_wake(voters->side);
 }
 
+void node_voters_connected(struct node_voters *voters, const struct ppn_node_id *member,
+                           uint64_t run)
+{
+    for (struct node_voter *lease = voters->first; lease != NULL; lease = lease->next) {
+        if (node_member_was(voters->side->config.pool, member, &lease->entry.owner))
+            lease_voter_owner_seen(&lease->core, os_clock_boottime(), run);
+    }
+}
+
 void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_id *vm,
                            const struct ppn_failure *failure)
 {

@@ -22,6 +22,9 @@ void node_voters_close(struct node_voters *voters);
 struct ppn_instant node_voters_step(struct node_voters *voters, struct ppn_instant now);
 void node_voters_receive(struct node_voters *voters, const struct ppn_node_id *from,
                          const struct lease_message *message);
+/* See node_leases_connected. */
+void node_voters_connected(struct node_voters *voters, const struct ppn_node_id *member,
+                           uint64_t run);
 void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_id *vm,
                            const struct ppn_failure *failure);
 /* See node_leases_failing_takeover. */

@@ -139,6 +139,13 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
     return PPN_OK;
 }
 
+void node_leases_connected(struct node_leases *leases, const struct ppn_node_id *member,
+                           uint64_t run)
+{
+    if (leases != NULL)
+        node_voters_connected(&leases->voters, member, run);
+}
+
 const struct ppn_failure *node_leases_failing_takeover(const struct node_leases *leases,
                                                        const struct ppn_request_id *vm)
 {

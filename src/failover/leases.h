@@ -40,6 +40,10 @@ bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context);
 
 enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;
+/* Call it for each new connection with a member, with the run of its daemon. `leases` may be
+ * NULL. */
+void node_leases_connected(struct node_leases *leases, const struct ppn_node_id *member,
+                           uint64_t run);
 
 /* Returns why this node keeps failing to take over the VM automatically, or NULL. `leases` may be
  * NULL. */

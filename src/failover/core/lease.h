@@ -48,6 +48,8 @@
  *                                           the owner's disk to the trash.
  *   ... and returns during a manual         Both voters keep the lease if it names a log.
  *     takeover
+ *   ... and returns with a restored disk    A voter ends a manual lease when the owner connects.
+ *     that does not have the lease          Nobody renews any other lease, so the VM is taken over.
  *   the owner's daemon or machine stops,    The lease is ended first.
  *     or the guest is stopped or moved
  *   a voter shuts down, or cannot do its    It reports that, and the lease is ended.

@@ -105,6 +105,7 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
     if (question->kind == LEASE_RETIRE)
         return mine && is_pinned(voter, now) ? LEASE_PROMISED : on_retire(voter, mine);
     voter->awake |= fresh;
+    voter->owner_run = question->run;
     voter->check_at = ppn_after(now, ppn_seconds(LEASE_CHECK_S));
     return lease_written(&voter->disk) ? LEASE_KEPT : LEASE_PROMISED;
 }
@@ -276,6 +277,13 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
     check(voter, now, updates);
     if (facts->willing)
         claim(voter, now, updates);
+}
+
+void lease_voter_owner_seen(struct lease_voter *voter, struct ppn_instant now, uint64_t run)
+{
+    bool restarted = voter->owner_run != 0 && voter->owner_run != run;
+    if (restarted && voter->row.lease.manual && !is_pinned(voter, now))
+        (void)on_retire(voter, true);
 }
 
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now)

@@ -11,6 +11,7 @@ struct lease_voter {
     struct lease_disk disk;
     struct ppn_node_id self;
     uint64_t ticket;
+    uint64_t owner_run;                    /* the run that last renewed the lease; 0 if unknown */
     bool taking;                           /* target: the takeover has begun */
     bool vote_due;                         /* witness: the vote has not been sent yet */
     struct ppn_instant promise;            /* the voter has promised to wait until then */
@@ -51,6 +52,10 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
 void lease_voter_receive(struct lease_voter *voter, struct ppn_instant now,
                          const struct ppn_node_id *from, const struct lease_message *message,
                          const struct lease_voter_facts *facts, struct lease_updates *updates);
+/* Reports the current run of the owner's daemon. A new run ends a manual lease like a RETIRE,
+ * because an owner whose disk was restored no longer knows the lease, and runs the guest without
+ * it. An automatic lease stays, because such an owner does not renew it and is taken over. */
+void lease_voter_owner_seen(struct lease_voter *voter, struct ppn_instant now, uint64_t run);
 /* Reports that the takeover has failed, and will never write its ownership record. */
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now);
 /* Asks the owner to end the lease, without waiting for the owner's next request. It also promises

@@ -117,6 +117,7 @@ enum ppn_error node_link_hello(struct node_link *link, const struct wire_hello *
     if (link->greeted || hello->major_min > WIRE_PEER_MAJOR || hello->major_max < WIRE_PEER_MAJOR)
         return PPN_ERROR_VERSION;
     link->greeted = true;
+    link->peer_boot = hello->boot;
     memcpy(link->peer_nonce, hello->nonce, sizeof(link->peer_nonce));
     sides(link, &own, &peer);
     node_proof_sign(&pool->network, &own, &peer, pool->identity.secret_key, answer.proof);
@@ -127,6 +128,7 @@ enum ppn_error node_link_hello(struct node_link *link, const struct wire_hello *
 enum ppn_error node_link_prove(struct node_link *link, const uint8_t proof[static WIRE_PROOF_SIZE],
                                const char **why)
 {
+    const struct node_peers_hooks *hooks = &link->peers->hooks;
     struct node_proof_side own, peer;
     *why = "it did not prove who it is";
     if (!link->greeted || link->proven)
@@ -135,6 +137,8 @@ enum ppn_error node_link_prove(struct node_link *link, const uint8_t proof[stati
     if (!node_proof_check(&link->peers->pool->network, &peer, &own, proof))
         return PPN_ERROR_UNAUTHORIZED;
     link->proven = true;
+    if (hooks->proven != NULL)
+        hooks->proven(hooks->context, &link->peer, link->peer_boot);
     *why = "greeting failed";
     return send_held(link);
 }

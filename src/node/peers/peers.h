@@ -62,6 +62,9 @@ struct node_peers_hooks {
     /* Whether packets reach the member. If not, a failed connection says nothing about its firewall.
      * May be NULL. */
     bool (*reaches)(void *context, const struct ppn_node_id *member);
+    /* A connection is proven, and no other frame of it has been handled yet. `boot` identifies the
+     * current run of the member's daemon. May be NULL. */
+    void (*proven)(void *context, const struct ppn_node_id *member, uint64_t boot);
 };
 
 /* NULL: out of memory. It connects to nobody before node_peers_listen. */

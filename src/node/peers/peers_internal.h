@@ -20,6 +20,7 @@ struct node_link {
     bool taken;   /* node_link_take */
     bool ordered; /* node_link_in_order */
     uint8_t nonce[WIRE_NONCE_SIZE], peer_nonce[WIRE_NONCE_SIZE];
+    uint64_t peer_boot; /* from its HELLO */
     struct ppn_instant prove_by;
     struct ppn_instant answer_by; /* deadline after a restart of the peer; PPN_NEVER: it answered */
     uint8_t *held; /* frames that wait until it is proven: 4 bytes of length, then the frame */

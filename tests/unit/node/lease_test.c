@@ -158,6 +158,46 @@ Test(lease, a_manual_lease_takes_nothing_and_still_counts_after_a_weekend)
     cr_assert_eq(ask(), LEASE_IN_SYNC);
 }
 
+static void owner_returns_without_its_lease(void)
+{
+    off[OWNER] = true;
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+    owner_facts.wanted.id = 0;
+    lease_owner_init(&owner, NULL, 2, now);
+}
+
+Test(lease, either_voter_ends_a_manual_lease_that_a_restored_owner_has_forgotten)
+{
+    for (int voter = TARGET; voter <= WITNESS; voter++) {
+        off[OWNER] = false;
+        arm(true);
+        lease_voter_owner_seen(&voters[voter], now, owner.run);
+        owner_returns_without_its_lease();
+        lease_voter_owner_seen(&voters[voter], now, owner.run);
+        cr_assert_eq(ask(), LEASE_NOT_NAMED);
+    }
+}
+
+Test(lease, a_restored_owner_does_not_end_a_lease_that_a_takeover_relies_on)
+{
+    arm(true);
+    voters[TARGET].pinning = true;
+    owner_returns_without_its_lease();
+    for (int voter = TARGET; voter <= WITNESS; voter++)
+        lease_voter_owner_seen(&voters[voter], now, owner.run);
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+}
+
+Test(lease, a_restored_owner_that_has_forgotten_an_automatic_lease_is_taken_over)
+{
+    arm(false);
+    owner_returns_without_its_lease();
+    for (int voter = TARGET; voter <= WITNESS; voter++)
+        lease_voter_owner_seen(&voters[voter], now, owner.run);
+    pass(LEASE_PROMISE_S);
+    cr_assert(voters[TARGET].taking);
+}
+
 Test(lease, an_owner_that_returns_during_a_takeover_cannot_flush_alone)
 {
     arm(true);

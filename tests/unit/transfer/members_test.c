@@ -104,7 +104,7 @@ static void begin(void)
         memcpy(member->pool.mesh_address, address, sizeof(address));
         crypto_sign_keypair(member->pool.identity.id.bytes, member->pool.identity.secret_key);
         member->peers =
-            node_peers_new(&member->pool, &(struct node_peers_hooks){member, on_frame, NULL});
+            node_peers_new(&member->pool, &(struct node_peers_hooks){member, .frame = on_frame});
         member->transfers = node_transfers_new(&member->pool);
         cr_assert_eq(node_peers_listen(member->peers, &failure), PPN_OK, "%s", failure.text);
     }
