@@ -38,7 +38,8 @@
  *      after it has run from a newer one.
  *   8. While both other voters have a lease, only force (`ppn thaw`) frees its owner. With force,
  *      the user asserts that both are off. So if one of them has been running ever since the owner
- *      last renewed the lease, it can assume that no force was used.
+ *      last renewed the lease, it can assume that no force was used. Restoring the owner's disk
+ *      frees it too, which a voter notices when the owner connects and does not ask about the lease.
  *
  * WHAT CAN FAIL
  *   the owner dies, sleeps, hangs or is     The guest is frozen, and the target takes the VM over.
@@ -48,8 +49,8 @@
  *                                           the owner's disk to the trash.
  *   ... and returns during a manual         Both voters keep the lease if it names a log.
  *     takeover
- *   ... and returns with a restored disk    A voter ends a manual lease when the owner connects.
- *     that does not have the lease          Nobody renews any other lease, so the VM is taken over.
+ *   ... and returns with a restored disk    Nobody renews the lease, so an automatic one leads to
+ *     that does not have the lease          a takeover. No verdict says that nothing was lost.
  *   the owner's daemon or machine stops,    The lease is ended first.
  *     or the guest is stopped or moved
  *   a voter shuts down, or cannot do its    It reports that, and the lease is ended.
@@ -141,7 +142,7 @@ struct lease_message {
     bool willing;
     /* These two fields are sent only with a lease that names a log. */
     bool unable; /* in the target's answers: it could not take the VM over automatically */
-    bool awake;  /* in CONFIRMED: as in struct lease_voter */
+    bool awake;  /* in CONFIRMED: the witness can rule out force and a restore (invariant 8) */
 };
 
 /* What one side has on its disk. */

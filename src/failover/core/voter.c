@@ -52,6 +52,13 @@ static void notice_sleep(struct lease_voter *voter, struct ppn_instant now)
     voter->stepped = now;
 }
 
+/* An owner that has the lease asks about it as soon as it starts. One that does not ask may have
+ * been restored to a time before the lease, and then runs the guest without it. */
+static bool owner_has_forgotten(const struct lease_voter *voter)
+{
+    return voter->connected_run != 0 && voter->connected_run != voter->asking_run;
+}
+
 static void replace(struct lease_voter *voter, const struct lease *lease)
 {
     voter->row = (struct lease_row){.lease = *lease};
@@ -94,18 +101,20 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
 {
     bool mine = lease_equal(&question->lease, &voter->row.lease);
     bool fresh = question->ticket == voter->ticket;
+    if (mine)
+        voter->asking_run = question->run;
     if (facts->later != LEASE_NO_LATER || voter->taking || (mine && voter->row.voted))
         return LEASE_REFUSED;
     if (!mine && question->kind != LEASE_RETIRE) {
         if (question->kind != LEASE_ARM || question->ticket != voter->ticket || !facts->willing)
             return LEASE_UNKNOWN;
         replace(voter, &question->lease);
+        voter->asking_run = question->run;
     }
     promise(voter, now);
     if (question->kind == LEASE_RETIRE)
         return mine && is_pinned(voter, now) ? LEASE_PROMISED : on_retire(voter, mine);
     voter->awake |= fresh;
-    voter->owner_run = question->run;
     voter->check_at = ppn_after(now, ppn_seconds(LEASE_CHECK_S));
     return lease_written(&voter->disk) ? LEASE_KEPT : LEASE_PROMISED;
 }
@@ -147,7 +156,7 @@ static void on_check(struct lease_voter *voter, struct ppn_instant now,
     struct lease_message answer = *question;
     bool kept = lease_equal(&voter->row.lease, &question->lease) && facts->later == LEASE_NO_LATER;
     answer.kind = kept ? LEASE_CONFIRMED : LEASE_UNKNOWN;
-    answer.awake = voter->awake;
+    answer.awake = voter->awake && !owner_has_forgotten(voter);
     if (kept && question->willing)
         voter->pinned_until = ppn_after(now, ppn_seconds(LEASE_PIN_S));
     lease_send(updates, &question->lease.target, &answer);
@@ -279,13 +288,6 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
         claim(voter, now, updates);
 }
 
-void lease_voter_owner_seen(struct lease_voter *voter, struct ppn_instant now, uint64_t run)
-{
-    bool restarted = voter->owner_run != 0 && voter->owner_run != run;
-    if (restarted && voter->row.lease.manual && !is_pinned(voter, now))
-        (void)on_retire(voter, true);
-}
-
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now)
 {
     voter->taking = false;
@@ -322,5 +324,7 @@ enum lease_verdict lease_verdict(const struct lease_voter *target, struct ppn_in
      * never ends the lease. */
     if (has_slept(target, now) || !(confirmed || target->taking))
         return LEASE_UNCONFIRMED;
+    if (owner_has_forgotten(target))
+        return LEASE_INTERRUPTED;
     return target->awake || witness->awake ? LEASE_IN_SYNC : LEASE_INTERRUPTED;
 }

@@ -11,7 +11,6 @@ struct lease_voter {
     struct lease_disk disk;
     struct ppn_node_id self;
     uint64_t ticket;
-    uint64_t owner_run;                    /* the run that last renewed the lease; 0 if unknown */
     bool taking;                           /* target: the takeover has begun */
     bool vote_due;                         /* witness: the vote has not been sent yet */
     struct ppn_instant promise;            /* the voter has promised to wait until then */
@@ -22,6 +21,9 @@ struct lease_voter {
     struct ppn_instant stepped;
     /* this voter has neither restarted nor slept since the owner last renewed the lease */
     bool awake;
+    /* The runs of the owner's daemon that last asked about this lease, and that last connected. The
+     * shell sets the second one. 0 means none. */
+    uint64_t asking_run, connected_run;
     struct ppn_instant check_at; /* target: the earliest time for the next CHECK */
     struct lease_confirmation {
         bool given, awake;
@@ -52,10 +54,6 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
 void lease_voter_receive(struct lease_voter *voter, struct ppn_instant now,
                          const struct ppn_node_id *from, const struct lease_message *message,
                          const struct lease_voter_facts *facts, struct lease_updates *updates);
-/* Reports the current run of the owner's daemon. A new run ends a manual lease like a RETIRE,
- * because an owner whose disk was restored no longer knows the lease, and runs the guest without
- * it. An automatic lease stays, because such an owner does not renew it and is taken over. */
-void lease_voter_owner_seen(struct lease_voter *voter, struct ppn_instant now, uint64_t run);
 /* Reports that the takeover has failed, and will never write its ownership record. */
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now);
 /* Asks the owner to end the lease, without waiting for the owner's next request. It also promises
@@ -72,7 +70,7 @@ enum lease_verdict {
     LEASE_NO_LOG,      /* there is no write log that continues from the replica's state */
     LEASE_NOT_NAMED,   /* the target has no lease that names the log */
     LEASE_UNCONFIRMED, /* the witness may have ended the lease; its answer may still arrive */
-    LEASE_INTERRUPTED  /* both voters have been off, so a user may have thawed the guest */
+    LEASE_INTERRUPTED  /* the guest may have been thawed, or have run from a restored disk */
 };
 
 struct lease_verdict_facts {

@@ -75,10 +75,6 @@ void leases_step_voter(struct world *world, struct machine *machine)
     struct lease_voter_facts facts = voter_facts(world, machine, &voter->row.lease);
     struct lease_updates updates;
     finish_write(world, machine, &voter->disk);
-    /* One voter learns of a restarted source before its RETIRE arrives, and the other does not. */
-    if (machine->index == 1 && world->machines[SOURCE].up)
-        lease_voter_owner_seen(voter, instant_of(world, machine->index),
-                               world->replica_sender.owner.run);
     lease_voter_step(voter, instant_of(world, machine->index), &facts, &updates);
     carry(world, machine, &voter->row, &updates);
 }

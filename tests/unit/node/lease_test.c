@@ -158,44 +158,61 @@ Test(lease, a_manual_lease_takes_nothing_and_still_counts_after_a_weekend)
     cr_assert_eq(ask(), LEASE_IN_SYNC);
 }
 
-static void owner_returns_without_its_lease(void)
+/* The owner starts a new run from this row, and connects to this voter. */
+static void owner_returns(const struct lease_row *stored, int voter)
 {
-    off[OWNER] = true;
-    cr_assert_eq(ask(), LEASE_IN_SYNC);
     owner_facts.wanted.id = 0;
-    lease_owner_init(&owner, NULL, 2, now);
+    lease_owner_init(&owner, stored, 2, now);
+    voters[voter].connected_run = owner.run;
+    off[OWNER] = false;
 }
 
-Test(lease, either_voter_ends_a_manual_lease_that_a_restored_owner_has_forgotten)
+Test(lease, a_lease_that_a_restored_owner_has_forgotten_proves_nothing)
 {
-    for (int voter = TARGET; voter <= WITNESS; voter++) {
-        off[OWNER] = false;
-        arm(true);
-        lease_voter_owner_seen(&voters[voter], now, owner.run);
-        owner_returns_without_its_lease();
-        lease_voter_owner_seen(&voters[voter], now, owner.run);
-        cr_assert_eq(ask(), LEASE_NOT_NAMED);
+    for (int manual = 0; manual < 2; manual++) {
+        arm(manual);
+        voters[TARGET].connected_run = owner.run;
+        off[OWNER] = true;
+        cr_assert_eq(ask(), LEASE_IN_SYNC);
+
+        owner_returns(NULL, TARGET);
+        pass(LEASE_PROMISE_S);
+        cr_assert_eq(ask(), LEASE_INTERRUPTED);
+        cr_assert_eq(voters[TARGET].taking, !manual);
     }
 }
 
-Test(lease, a_restored_owner_does_not_end_a_lease_that_a_takeover_relies_on)
+Test(lease, a_voter_that_has_restarted_notices_a_restored_owner)
 {
     arm(true);
-    voters[TARGET].pinning = true;
-    owner_returns_without_its_lease();
-    for (int voter = TARGET; voter <= WITNESS; voter++)
-        lease_voter_owner_seen(&voters[voter], now, owner.run);
+    off[OWNER] = true;
+    restart(TARGET);
     cr_assert_eq(ask(), LEASE_IN_SYNC);
+    owner_returns(NULL, TARGET);
+    cr_assert_eq(ask(), LEASE_INTERRUPTED);
 }
 
-Test(lease, a_restored_owner_that_has_forgotten_an_automatic_lease_is_taken_over)
+Test(lease, the_witness_notices_a_restored_owner_while_the_target_is_off)
 {
-    arm(false);
-    owner_returns_without_its_lease();
-    for (int voter = TARGET; voter <= WITNESS; voter++)
-        lease_voter_owner_seen(&voters[voter], now, owner.run);
-    pass(LEASE_PROMISE_S);
-    cr_assert(voters[TARGET].taking);
+    arm(true);
+    off[TARGET] = true;
+    owner_returns(NULL, WITNESS);
+    pass(60);
+    restart(TARGET);
+    off[TARGET] = false;
+    pass(LEASE_CHECK_S);
+    cr_assert_eq(ask(), LEASE_INTERRUPTED);
+}
+
+Test(lease, an_owner_that_restarts_with_its_lease_does_not_spoil_a_takeover)
+{
+    arm(true);
+    off[OWNER] = voters[TARGET].pinning = true;
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+
+    struct lease_row stored = owner.row;
+    owner_returns(&stored, TARGET);
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
 }
 
 Test(lease, an_owner_that_returns_during_a_takeover_cannot_flush_alone)
