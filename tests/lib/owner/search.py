@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: ISC
 """Searches a file that may have bad sectors, where grep would stop at the first one."""
+import errno
 import os
 from contextlib import suppress
 
@@ -16,9 +17,20 @@ def read_around_damage(descriptor, offset, size):
         return b"".join(read_around_damage(descriptor, at, PAGE) for at in range(offset, offset + size, PAGE))
 
 
+def next_data(descriptor, offset):
+    """Skips holes, because a repair inside an encrypted volume leaves a sparse file of hundreds of gigabytes."""
+    try:
+        return os.lseek(descriptor, offset, os.SEEK_DATA)
+    except OSError as error:
+        return None if error.errno == errno.ENXIO else offset
+
+
 def has_bytes(path, wanted):
     """The daemon may delete the file meanwhile."""
     with suppress(FileNotFoundError), open(path, "rb", buffering=0) as file:
-        size = os.fstat(file.fileno()).st_size
-        return any(wanted in read_around_damage(file.fileno(), at, CHUNK + PAGE) for at in range(0, size, CHUNK))
+        size, at = os.fstat(file.fileno()).st_size, 0
+        while at < size and (at := next_data(file.fileno(), at)) is not None:
+            if wanted in read_around_damage(file.fileno(), at, CHUNK + PAGE):
+                return True
+            at += CHUNK
     return False
