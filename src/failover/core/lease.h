@@ -34,12 +34,12 @@
  *      disk, and an ARM that is still in transit has an outdated ticket.
  *   5. While a lease binds the owner, the owner neither launches the guest nor gives the VM away.
  *   6. A later epoch cancels a vote or an owner's lease only once that epoch is stored on the disk.
- *   7. Therefore, unless a user forces it, a VM never runs twice, and never runs from an older disk
- *      after it has run from a newer one.
+ *   7. Therefore, unless a user forces it or restores the owner's disk, a VM never runs twice, and
+ *      never runs from an older disk after it has run from a newer one.
  *   8. While both other voters have a lease, only force (`ppn thaw`) frees its owner. With force,
  *      the user asserts that both are off. So if one of them has been running ever since the owner
  *      last renewed the lease, it can assume that no force was used. Restoring the owner's disk
- *      frees it too, which a voter notices when the owner connects and does not ask about the lease.
+ *      frees it too. A voter notices that if the owner connects and does not ask about the lease.
  *
  * WHAT CAN FAIL
  *   the owner dies, sleeps, hangs or is     The guest is frozen, and the target takes the VM over.
@@ -50,7 +50,7 @@
  *   ... and returns during a manual         Both voters keep the lease if it names a log.
  *     takeover
  *   ... and returns with a restored disk    Nobody renews the lease, so an automatic one leads to
- *     that does not have the lease          a takeover. No verdict says that nothing was lost.
+ *     that does not have the lease          a takeover. See invariant 8 for its verdict.
  *   the owner's daemon or machine stops,    The lease is ended first.
  *     or the guest is stopped or moved
  *   a voter shuts down, or cannot do its    It reports that, and the lease is ended.
