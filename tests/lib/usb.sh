@@ -61,7 +61,7 @@ usb_new() { truncate -s "$2" "$usb_disks/$1.disk"; }                   # DISK SI
 usb_plug() { "$usb_disks/plug" "$1" "$2" || fail "no loop device"; }  # NODE DISK
 usb_device() { readlink "$usb_disks/$1/ports/$2"; }                    # NODE DISK
 usb_is_free() { [ -z "$(losetup --associated "$usb_disks/$1.disk")" ]; } # DISK
-usb_unplug() { # NODE DISK: returns when the node has let go of it
+usb_unplug() { # NODE DISK: returns when the node has unmounted it, which is before it removes the mount point
     local device
     device=$(usb_device "$1" "$2")
     rm "$usb_disks/$1/ports/$2"
