@@ -193,7 +193,7 @@ void node_voters_connected(struct node_voters *voters, const struct ppn_node_id 
 {
     for (struct node_voter *lease = voters->first; lease != NULL; lease = lease->next) {
         if (node_member_was(voters->side->config.pool, member, &lease->entry.owner))
-            lease->core.connected_run = run;
+            lease_voter_connected(&lease->core, os_clock_boottime(), run);
     }
 }
 

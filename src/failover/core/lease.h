@@ -141,8 +141,10 @@ struct lease_message {
     /* in answers: the answering node can be a voter; in CHECK: the check is binding */
     bool willing;
     /* These two fields are sent only with a lease that names a log. */
-    bool unable; /* in the target's answers: it could not take the VM over automatically */
-    bool awake;  /* in CONFIRMED: the witness can rule out force and a restore (invariant 8) */
+    /* in the target's answers: it could not take the VM over automatically; in CONFIRMED: the owner
+     * has returned without the lease, so the witness cannot vouch for the replica */
+    bool unable;
+    bool awake; /* in CONFIRMED: the witness can rule out force and a restore (invariant 8) */
 };
 
 /* What one side has on its disk. */

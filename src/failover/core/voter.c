@@ -101,8 +101,10 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
 {
     bool mine = lease_equal(&question->lease, &voter->row.lease);
     bool fresh = question->ticket == voter->ticket;
-    if (mine)
+    if (mine) {
         voter->asking_run = question->run;
+        voter->confirmation.forgotten = false;
+    }
     if (facts->later != LEASE_NO_LATER || voter->taking || (mine && voter->row.voted))
         return LEASE_REFUSED;
     if (!mine && question->kind != LEASE_RETIRE) {
@@ -156,7 +158,8 @@ static void on_check(struct lease_voter *voter, struct ppn_instant now,
     struct lease_message answer = *question;
     bool kept = lease_equal(&voter->row.lease, &question->lease) && facts->later == LEASE_NO_LATER;
     answer.kind = kept ? LEASE_CONFIRMED : LEASE_UNKNOWN;
-    answer.awake = voter->awake && !owner_has_forgotten(voter);
+    answer.unable = owner_has_forgotten(voter);
+    answer.awake = voter->awake && !answer.unable; /* a target with PPN 0.5.0 reads only this */
     if (kept && question->willing)
         voter->pinned_until = ppn_after(now, ppn_seconds(LEASE_PIN_S));
     lease_send(updates, &question->lease.target, &answer);
@@ -171,6 +174,8 @@ static void on_confirmed(struct lease_voter *voter, struct ppn_instant now,
         return;
     voter->confirmation.given = true;
     voter->confirmation.awake |= answer->awake;
+    if (answer->unable || answer->awake)
+        voter->confirmation.forgotten = answer->unable;
     voter->confirmation.asked = answer->asked;
 }
 
@@ -288,6 +293,15 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
         claim(voter, now, updates);
 }
 
+/* After a long silence, even the same run must ask again, because a snapshot that includes the
+ * machine's memory brings that run back. */
+void lease_voter_connected(struct lease_voter *voter, struct ppn_instant now, uint64_t run)
+{
+    voter->connected_run = run;
+    if (ppn_due(voter->promise, now))
+        voter->asking_run = 0;
+}
+
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now)
 {
     voter->taking = false;
@@ -324,7 +338,7 @@ enum lease_verdict lease_verdict(const struct lease_voter *target, struct ppn_in
      * never ends the lease. */
     if (has_slept(target, now) || !(confirmed || target->taking))
         return LEASE_UNCONFIRMED;
-    if (owner_has_forgotten(target))
-        return LEASE_INTERRUPTED;
+    if (owner_has_forgotten(target) || witness->forgotten)
+        return LEASE_FORGOTTEN;
     return target->awake || witness->awake ? LEASE_IN_SYNC : LEASE_INTERRUPTED;
 }

@@ -21,12 +21,11 @@ struct lease_voter {
     struct ppn_instant stepped;
     /* this voter has neither restarted nor slept since the owner last renewed the lease */
     bool awake;
-    /* The runs of the owner's daemon that last asked about this lease, and that last connected. The
-     * shell sets the second one. 0 means none. */
+    /* the runs of the owner's daemon that last asked about this lease and last connected, or 0 */
     uint64_t asking_run, connected_run;
     struct ppn_instant check_at; /* target: the earliest time for the next CHECK */
     struct lease_confirmation {
-        bool given, awake;
+        bool given, awake, forgotten;
         struct ppn_instant asked;
     } confirmation; /* target: the witness's last CONFIRMED */
     /* The shell sets this on the target while a manual takeover relies on the confirmation. Neither
@@ -54,6 +53,8 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
 void lease_voter_receive(struct lease_voter *voter, struct ppn_instant now,
                          const struct ppn_node_id *from, const struct lease_message *message,
                          const struct lease_voter_facts *facts, struct lease_updates *updates);
+/* Reports a new connection with this run of the owner's daemon. */
+void lease_voter_connected(struct lease_voter *voter, struct ppn_instant now, uint64_t run);
 /* Reports that the takeover has failed, and will never write its ownership record. */
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now);
 /* Asks the owner to end the lease, without waiting for the owner's next request. It also promises
@@ -70,7 +71,8 @@ enum lease_verdict {
     LEASE_NO_LOG,      /* there is no write log that continues from the replica's state */
     LEASE_NOT_NAMED,   /* the target has no lease that names the log */
     LEASE_UNCONFIRMED, /* the witness may have ended the lease; its answer may still arrive */
-    LEASE_INTERRUPTED  /* the guest may have been thawed, or have run from a restored disk */
+    LEASE_INTERRUPTED, /* both voters have been off, so a user may have thawed the guest */
+    LEASE_FORGOTTEN    /* the owner has returned without the lease, and may have run the guest */
 };
 
 struct lease_verdict_facts {

@@ -163,7 +163,7 @@ static void owner_returns(const struct lease_row *stored, int voter)
 {
     owner_facts.wanted.id = 0;
     lease_owner_init(&owner, stored, 2, now);
-    voters[voter].connected_run = owner.run;
+    lease_voter_connected(&voters[voter], now, owner.run);
     off[OWNER] = false;
 }
 
@@ -171,13 +171,13 @@ Test(lease, a_lease_that_a_restored_owner_has_forgotten_proves_nothing)
 {
     for (int manual = 0; manual < 2; manual++) {
         arm(manual);
-        voters[TARGET].connected_run = owner.run;
+        lease_voter_connected(&voters[TARGET], now, owner.run);
         off[OWNER] = true;
         cr_assert_eq(ask(), LEASE_IN_SYNC);
 
         owner_returns(NULL, TARGET);
         pass(LEASE_PROMISE_S);
-        cr_assert_eq(ask(), LEASE_INTERRUPTED);
+        cr_assert_eq(ask(), LEASE_FORGOTTEN);
         cr_assert_eq(voters[TARGET].taking, !manual);
     }
 }
@@ -189,7 +189,7 @@ Test(lease, a_voter_that_has_restarted_notices_a_restored_owner)
     restart(TARGET);
     cr_assert_eq(ask(), LEASE_IN_SYNC);
     owner_returns(NULL, TARGET);
-    cr_assert_eq(ask(), LEASE_INTERRUPTED);
+    cr_assert_eq(ask(), LEASE_FORGOTTEN);
 }
 
 Test(lease, the_witness_notices_a_restored_owner_while_the_target_is_off)
@@ -201,7 +201,63 @@ Test(lease, the_witness_notices_a_restored_owner_while_the_target_is_off)
     restart(TARGET);
     off[TARGET] = false;
     pass(LEASE_CHECK_S);
-    cr_assert_eq(ask(), LEASE_INTERRUPTED);
+    cr_assert_eq(ask(), LEASE_FORGOTTEN);
+    cr_assert_not(last[TARGET][LEASE_CONFIRMED].awake, "PPN 0.5.0 reads only this field");
+}
+
+Test(lease, the_target_believes_a_witness_that_has_noticed_a_restored_owner)
+{
+    for (int manual = 0; manual < 2; manual++) {
+        arm(manual);
+        off[OWNER] = true;
+        cr_assert_eq(ask(), LEASE_IN_SYNC);
+
+        owner_returns(NULL, WITNESS);
+        pass(LEASE_PROMISE_S);
+        cr_assert_eq(ask(), LEASE_FORGOTTEN);
+        cr_assert_eq(voters[TARGET].taking, !manual);
+
+        restart(WITNESS);
+        cr_assert_eq(ask(), LEASE_FORGOTTEN);
+    }
+}
+
+Test(lease, an_owner_that_asks_about_its_lease_ends_the_doubt_of_the_witness)
+{
+    arm(false);
+    off[OWNER] = true;
+    pass(LEASE_CHECK_S);
+    lease_voter_connected(&voters[WITNESS], now, owner.run + 1);
+    pass(LEASE_PROMISE_S);
+    cr_assert(voters[TARGET].taking);
+    cr_assert_eq(ask(), LEASE_FORGOTTEN);
+
+    off[OWNER] = false;
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+}
+
+Test(lease, an_owner_that_was_restored_with_its_memory_is_noticed)
+{
+    arm(true);
+    off[OWNER] = true;
+    pass(LEASE_PROMISE_S);
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+
+    lease_voter_connected(&voters[TARGET], now, owner.run);
+    cr_assert_eq(ask(), LEASE_FORGOTTEN);
+}
+
+Test(lease, an_owner_that_was_only_cut_off_does_not_spoil_a_takeover)
+{
+    arm(true);
+    off[OWNER] = voters[TARGET].pinning = true;
+    pass(LEASE_PROMISE_S);
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
+
+    lease_voter_connected(&voters[TARGET], now, owner.run);
+    lease_voter_connected(&voters[WITNESS], now, owner.run);
+    off[OWNER] = false;
+    cr_assert_eq(ask(), LEASE_IN_SYNC);
 }
 
 Test(lease, an_owner_that_restarts_with_its_lease_does_not_spoil_a_takeover)
