@@ -2,11 +2,13 @@
 #include "vm/host/vm_trash_link.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/number.h"
+#include "vm/core/vm_recovery_point.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/qemu/vm_image.h"
@@ -70,6 +72,43 @@ static bool may_have_file(const char *directory, const char *name)
 bool vm_trash_is_unsharing(const char *directory)
 {
     return may_have_file(directory, VM_TRASH_UNSHARING);
+}
+
+static void time_path(const char *directory, const struct ppn_request_id *snapshot,
+                      char path[static OS_PATH_MAX])
+{
+    (void)snprintf(path, OS_PATH_MAX, "%s/%s.time", directory,
+                   vm_recovery_point_name(snapshot).text);
+}
+
+enum ppn_error vm_trash_set_data_time(const char *directory, const struct ppn_request_id *snapshot,
+                                      int64_t unix_ms, struct ppn_failure *failure)
+{
+    const struct timespec time = {unix_ms / 1000, unix_ms % 1000 * 1000000};
+    char path[OS_PATH_MAX];
+    time_path(directory, snapshot, path);
+
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool dated = fd >= 0 && futimens(fd, (struct timespec[]){time, time}) == 0;
+    enum ppn_error error = dated ? PPN_OK : os_fail(failure, "%s", path);
+    if (error && fd >= 0)
+        (void)!os_file_remove(path, NULL);
+    os_close(&fd);
+    return error;
+}
+
+bool vm_trash_data_time(const char *directory, const struct ppn_request_id *snapshot,
+                        int64_t *unix_ms)
+{
+    char path[OS_PATH_MAX];
+    struct stat file;
+    time_path(directory, snapshot, path);
+    if (lstat(path, &file) != 0)
+        return false;
+
+    *unix_ms =
+        file.st_mtim.tv_sec > 0 ? file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1000000 : 0;
+    return true;
 }
 
 struct scan {

@@ -3,7 +3,7 @@
 
 /* A VM in the trash (an "entry") can share its disk file with a replica, a VM or other entries. Its
  * data is then an internal snapshot, and its folder has the hard link shared-SNAPSHOT.qcow2 instead
- * of disk.qcow2. The link is the only stored state, so one rename changes it.
+ * of disk.qcow2. Only the link says that an entry is shared, so one rename changes that.
  *
  *   own disk --vm_replica_seed--> shared --vm_trash_unshare--> own disk --restore--> VM
  *                                   ^  '--deleted or expired--> the snapshot is released
@@ -51,6 +51,14 @@ bool vm_trash_link_find(const char *directory, struct ppn_request_id *snapshot);
 /* The path of an entry's disk file, whether it is shared or not. */
 void vm_trash_disk_path(const char *directory, char path[static OS_PATH_MAX]);
 bool vm_trash_is_unsharing(const char *directory);
+
+/* The time of an entry's data is the mtime of an empty file in its folder. The snapshot's ID cannot
+ * supply it, because the snapshot may have been taken days later. */
+enum ppn_error vm_trash_set_data_time(const char *directory, const struct ppn_request_id *snapshot,
+                                      int64_t unix_ms, struct ppn_failure *failure) PPN_CHECK;
+/* Returns false if the entry has no such file. */
+bool vm_trash_data_time(const char *directory, const struct ppn_request_id *snapshot,
+                        int64_t *unix_ms);
 
 /* Finds the entries in `root` (STATE/vms) that share the file `disk`. */
 void vm_trash_links_of(const char *root, const char *disk, struct vm_trash_links *links);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "vm/host/vm_folder.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_recovery_files.h"
 #include "vm/replica/vm_replica_snapshots_list.h"
@@ -150,6 +151,19 @@ static enum ppn_error add_snapshot(struct vm_work *work, const struct vm_recover
     return error;
 }
 
+/* An entry that an older release made may not have the time of its data. */
+static struct vm_recovery_point point_in_trash(const struct vm_replica_job *job,
+                                               const struct vm_trash_link *link)
+{
+    struct vm_recovery_point point = {.id = link->snapshot};
+    char directory[VM_PATH_MAX + 1];
+
+    vm_move_directory(job->vms_root, &link->entry, directory);
+    if (!vm_trash_data_time(directory, &point.id, &point.data_unix_ms))
+        (void)ppn_request_id_time(&point.id, &point.data_unix_ms);
+    return point;
+}
+
 /* If the list is unreadable or full, the VM later finds the points in its disk, as recovered-N. No
  * space is reserved for them, just as none was while they belonged to the replica. */
 enum ppn_error vm_replica_work_share_recovery_points(struct vm_work *work)
@@ -166,8 +180,7 @@ enum ppn_error vm_replica_work_share_recovery_points(struct vm_work *work)
         error = add_snapshot(work, &points->all[i], &list);
 
     for (uint32_t i = 0; !error && i < job->trash.count; i++) {
-        struct vm_recovery_point point = {.id = job->trash.all[i].snapshot};
-        (void)ppn_request_id_time(&point.id, &point.data_unix_ms);
+        struct vm_recovery_point point = point_in_trash(job, &job->trash.all[i]);
         error = add_snapshot(work, &point, &list);
     }
     return error ? error : vm_snapshots_write(job->arrival_directory, &list, &work->failure);

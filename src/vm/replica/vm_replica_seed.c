@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: ISC
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,22 +93,19 @@ static void await_trash(struct vm_script *script)
         vm_script_wait(script, "the VM's old disk is not in the trash");
 }
 
-/* Seeding changes the disk's mtime and may be repeated, so an empty file keeps the original one. */
+/* Seeding changes the disk's mtime and may be repeated, so the entry keeps the original one. */
 static void date_last_write(struct vm_script *script)
 {
     struct vm_seeding *seeding = script->owner;
-    char path[OS_PATH_MAX];
-    struct stat file = {0};
+    struct stat file;
+    int64_t unix_ms = 0;
 
-    (void)snprintf(path, sizeof(path), "%s/%s.time", script->directory,
-                   vm_recovery_point_name(&seeding->snapshot).text);
-    if (lstat(path, &file) != 0 && lstat(seeding->disk, &file) == 0) {
-        int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd >= 0)
-            (void)futimens(fd, (struct timespec[]){file.st_atim, file.st_mtim});
-        os_close(&fd);
+    if (!vm_trash_data_time(script->directory, &seeding->snapshot, &unix_ms) &&
+        lstat(seeding->disk, &file) == 0 && file.st_mtim.tv_sec > 0) {
+        unix_ms = file.st_mtim.tv_sec * 1000;
+        (void)!vm_trash_set_data_time(script->directory, &seeding->snapshot, unix_ms, NULL);
     }
-    seeding->origin.data_unix_ms = file.st_mtim.tv_sec > 0 ? file.st_mtim.tv_sec * 1000 : 0;
+    seeding->origin.data_unix_ms = unix_ms;
 }
 
 static void run_img(struct vm_script *script, const char *const *arguments)

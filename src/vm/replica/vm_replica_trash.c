@@ -129,6 +129,9 @@ static enum ppn_error write_entry(struct vm_work *work, const struct vm_replica_
         text ? os_directory_make(directory, 0710, &work->failure) : PPN_ERROR_NO_MEMORY;
     if (!error && link(disk, shared) != 0)
         error = os_fail(&work->failure, "%s", shared);
+    if (!error && job->state.created_unix_ms > 0)
+        error = vm_trash_set_data_time(directory, &job->state.id, job->state.created_unix_ms,
+                                       &work->failure);
     if (!error)
         error = write_firmware(work, pack, origin, directory);
     if (!error)
@@ -225,6 +228,7 @@ static enum ppn_error trash_point(struct vm_work *work)
         return PPN_OK;
 
     job->state.id = point->id;
+    job->state.created_unix_ms = point->data_unix_ms;
     (void)ppn_text_copy(job->state.name, sizeof(job->state.name),
                         vm_recovery_point_name(&point->id).text);
     vm_recovery_point_path(work->directory, &point->id, VM_RECOVERY_PACK, path);

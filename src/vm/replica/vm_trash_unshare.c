@@ -158,6 +158,7 @@ static void list_others(struct vm_script *script)
     }
 
     job->trash = unsharing->others;
+    memcpy(job->vms_root, script->scope->host->root, sizeof(job->vms_root));
     memcpy(job->arrival_directory, script->directory, sizeof(job->arrival_directory));
     vm_script_work(script, &(struct vm_work){.run = vm_replica_work_share_recovery_points,
                                              .data = job,
