@@ -38,6 +38,7 @@ class Vm:
     versions: list = field(default_factory=list)  # (name, its VERSIONED fields, until when)
     removed_snapshots: dict = field(default_factory=dict)
     copied_snapshots: set = field(default_factory=set)
+    replica_restored: float = 0  # until a later update, PPN does not know which snapshots the replica has lost
     unsure_snapshots: set = field(default_factory=set)  # these may be missing from the next view
 
     # Its disk in the current step:
@@ -53,9 +54,12 @@ class Vm:
     def replace_disk(self, content):
         self.passed, self.put = self.passed | (self.put or frozenset()), content
 
-    def save_and_replace_disk(self, prefix, content):
+    def save_disk(self, prefix):
         taken = [int(one.rpartition("-")[2]) for one in self.snapshots if one.startswith(prefix)]
         self.snapshots[f"{prefix}{max(taken, default=0) + 1}"] = self.last | (self.put or frozenset())
+
+    def save_and_replace_disk(self, prefix, content):
+        self.save_disk(prefix)
         self.replace_disk(content)
 
     def version(self):
@@ -127,7 +131,8 @@ class World:
                 vm.id, vm.nodes, vm.running = seen["id"], {seen["node"]}, {seen["running"]}
                 vm.settings.update({key: seen[key] for key in DISK_SIZES})
                 vm.snapshots = {one: vm.snapshots[one] for one in seen["snapshots"]}
-                vm.copied_snapshots, vm.unsure_snapshots = seen["copied_snapshots"], set()
+                is_current = seen["copy_unix_ms"] / 1000 >= vm.replica_restored
+                vm.copied_snapshots, vm.unsure_snapshots = seen["copied_snapshots"] if is_current else set(), set()
             vm.versions = [(old_name, version, min(until, now)) for old_name, version, until in vm.versions
                            if until > seen["copy_unix_ms"] / 1000 and (old_name, version) != (name, vm.version())]
 
@@ -138,6 +143,11 @@ def new_vm(name, **settings):
 
 def nothing(world):
     pass
+
+
+def only_saves(name, prefix):
+    """A revert or a restore that is cancelled keeps the snapshot that it has already taken."""
+    return lambda world: world.vms[name].save_disk(prefix)
 
 
 def after(world, effect):

@@ -2,7 +2,7 @@
 """What the owner does with replicas, recovery points and old disks, and the decay that a replica must repair."""
 from decay import damage, disk_file, stored_byte
 from draw import Command, Event, Needs, action, configures, sets
-from model import nothing
+from model import nothing, only_saves
 from waiting import need, until
 
 SYNC_REFUSAL = "too slow|too far|slower than|takes .* ms|disk space"  # A busy computer can be too slow for --sync.
@@ -95,6 +95,7 @@ def restores_point(draw, line, name, content):
     """After a change of key, the earlier points are listed until the new replica is complete."""
     has_key = draw.world.vms[name].settings["encrypted"]
     return Command(line, lambda world: world.vms[name].save_and_replace_disk("before-restore-", content), [name],
+                   partly=[only_saves(name, "before-restore-")],
                    refusal="larger|more than the VM" + "|current encryption key" * has_key)
 
 
@@ -122,7 +123,8 @@ def revert_to_point(draw):
     def reverts(world):
         world.vms[name].save_and_replace_disk("before-revert-", content)
         world.vms[name].may_grow = True
-    return Command(f"revert {name} {point['name']}", reverts, [name], refusal="larger|more than the VM|ppn resize")
+    return Command(f"revert {name} {point['name']}", reverts, [name], partly=[only_saves(name, "before-revert-")],
+                   refusal="larger|more than the VM|ppn resize")
 
 
 def old_disk(draw):

@@ -27,6 +27,13 @@ def remembers(saved):
     return effect
 
 
+def replicas_go_back(vm_ids, now):
+    def effect(world):
+        for vm in (vm for vm in world.vms.values() if vm.id in vm_ids):
+            vm.replica_restored = now
+    return effect
+
+
 def may_return(newer):
     """Until its next update, a replica has the settings and snapshots that its VM has lost."""
     def effect(world):
@@ -101,6 +108,8 @@ def is_restored(game, trouble):
     game.check_protection()
     machines.cut_power(node)
     machines.restore_disk(node)
+    replicas = {vm["id"] for vm in game.view.vms.values() if vm.get("copy_node") == node}
+    game.worlds = outcomes(game.worlds, [[replicas_go_back(replicas, time.time())]])
     with game.lab.guests.lock:
         effects, ahead, missing = expectations(game, node, began, ended)
 
