@@ -83,9 +83,23 @@ static void on_ready(void *context, unsigned ready)
         watch(listener);
 }
 
+enum ppn_error os_probe_unix(const char *path, struct ppn_failure *failure)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    PPN_ASSERT(strlen(path) <= OS_UNIX_PATH_MAX);
+    memcpy(address.sun_path, path, strlen(path));
+
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return os_fail(failure, "cannot create a socket");
+    bool answers =
+        connect(fd, (const struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN;
+    close(fd);
+    return answers ? PPN_OK : PPN_ERROR_REFUSED;
+}
+
 /* Removes an old UNIX socket file, but only if no process listens on it. */
-static enum ppn_error clear_stale(const char *path, const struct sockaddr_un *address,
-                                  struct ppn_failure *failure)
+static enum ppn_error clear_stale(const char *path, struct ppn_failure *failure)
 {
     struct stat info;
     if (lstat(path, &info) != 0)
@@ -93,15 +107,10 @@ static enum ppn_error clear_stale(const char *path, const struct sockaddr_un *ad
     if (!S_ISSOCK(info.st_mode))
         return ppn_fail(failure, PPN_ERROR_EXISTS, "%s exists and is not a socket: remove it",
                         path);
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0)
-        return os_fail(failure, "cannot create a socket");
-    bool answers =
-        connect(fd, (const struct sockaddr *)address, sizeof *address) == 0 || errno == EAGAIN;
-    close(fd);
-    if (answers)
+    enum ppn_error error = os_probe_unix(path, failure);
+    if (error == PPN_OK)
         return ppn_fail(failure, PPN_ERROR_EXISTS, "another process answers on %s", path);
-    return os_file_remove(path, failure);
+    return error == PPN_ERROR_REFUSED ? os_file_remove(path, failure) : error;
 }
 
 enum ppn_error os_listen_unix(const char *path, mode_t mode, gid_t group, int *out,
@@ -112,7 +121,7 @@ enum ppn_error os_listen_unix(const char *path, mode_t mode, gid_t group, int *o
     if (strlen(path) > OS_UNIX_PATH_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the socket path %.80s... is too long", path);
     memcpy(address.sun_path, path, strlen(path));
-    enum ppn_error error = clear_stale(path, &address, failure);
+    enum ppn_error error = clear_stale(path, failure);
     if (error != PPN_OK)
         return error;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

@@ -30,3 +30,6 @@ bool os_socket_user(int type, const struct ppn_endpoint *bind, uid_t *user);
 enum ppn_error os_socket_taken(int type, const struct ppn_endpoint *bind,
                                struct ppn_failure *failure);
 enum ppn_error os_socket_local(int fd, struct ppn_endpoint *endpoint) PPN_CHECK;
+/* Succeeds if a process accepts connections on this Unix socket, and returns REFUSED if none does. It
+ * does not block. */
+enum ppn_error os_probe_unix(const char *path, struct ppn_failure *failure) PPN_CHECK;

@@ -11,9 +11,9 @@
 #include "base/name.h"
 #include "base/retry.h"
 #include "os/os_child.h"
-#include "os/os_file.h"
 #include "os/os_loop.h"
 #include "os/os_port.h"
+#include "os/os_socket.h"
 #include "os/os_supervisor.h"
 #include "wg/device_internal.h"
 #include "wg/device_reader.h"
@@ -256,8 +256,9 @@ static void timer_fired(void *context)
     char path[WG_PATH_MAX];
     switch (device->phase) {
     case PHASE_SOCKET:
+        /* The socket must accept connections first, because `wg` deletes one that does not. */
         wg_socket_path(device->config.interface, path);
-        if (os_file_exists(path)) {
+        if (os_probe_unix(path, NULL) == PPN_OK) {
             set_userspace_key(device);
         } else if (late) {
             ppn_log(PPN_LOG_ERROR, "wireguard-go-silent", "interface=%s wait_ms=%d",
