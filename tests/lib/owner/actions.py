@@ -269,7 +269,7 @@ def revert(draw):
 
     def reverts(world):
         world.vms[name].save_and_replace_disk("before-revert-", world.vms[name].snapshots[target])
-    return Command(f"revert {name} {target}", reverts, [name], partly=[only_saves(name, "before-revert-")])
+    return Command(f"revert {name} {target}", reverts, [name], if_interrupted=[only_saves(name, "before-revert-")])
 
 
 @action("snapshot rm", anytime=True)
@@ -355,7 +355,7 @@ def restore_in_place(draw):
     index = draw.one("backup", backups_of(draw, vm))
     return Command(f"restore {name} --at {draw.lab.backups[index]['id'][:8]} --in-place --yes",
                    lambda world: world.vms[name].save_and_replace_disk("before-restore-", world.backups[index].put),
-                   [name], partly=[only_saves(name, "before-restore-")], refusal="key|encrypted|larger")
+                   [name], if_interrupted=[only_saves(name, "before-restore-")], refusal="key|encrypted|larger")
 
 
 @action("prove", weight=0.5, feature="backups", slow=True)

@@ -54,6 +54,7 @@ class Command:
     is_promised: bool = False  # it must succeed even while an accident lasts
     on_own_machine: bool = False  # it is typed on the machine of its first VM
     undisturbed: bool = False  # no accident may happen meanwhile
+    if_interrupted: list = field(default_factory=list)  # like `partly`, but only if an accident happens meanwhile
 
 
 @dataclass

@@ -177,7 +177,8 @@ class Game(Checks):
                 events.append([command.effect])
                 continue
             self.note(f"{command.line.split()[0]} ends with {code}: {said.strip().rpartition(chr(10))[2]}")
-            events.append([nothing, *command.partly] + ([command.effect] if is_interrupted or code == UNKNOWN else []))
+            unknown = [*command.if_interrupted, command.effect] if is_interrupted or code == UNKNOWN else []
+            events.append([nothing, *command.partly, *unknown])
         return events
 
     def confirm(self, commands, results, before):

@@ -95,7 +95,7 @@ def restores_point(draw, line, name, content):
     """After a change of key, the earlier points are listed until the new replica is complete."""
     has_key = draw.world.vms[name].settings["encrypted"]
     return Command(line, lambda world: world.vms[name].save_and_replace_disk("before-restore-", content), [name],
-                   partly=[only_saves(name, "before-restore-")],
+                   if_interrupted=[only_saves(name, "before-restore-")],
                    refusal="larger|more than the VM" + "|current encryption key" * has_key)
 
 
@@ -123,8 +123,8 @@ def revert_to_point(draw):
     def reverts(world):
         world.vms[name].save_and_replace_disk("before-revert-", content)
         world.vms[name].may_grow = True
-    return Command(f"revert {name} {point['name']}", reverts, [name], partly=[only_saves(name, "before-revert-")],
-                   refusal="larger|more than the VM|ppn resize")
+    return Command(f"revert {name} {point['name']}", reverts, [name], refusal="larger|more than the VM|ppn resize",
+                   if_interrupted=[only_saves(name, "before-revert-")])
 
 
 def old_disk(draw):
