@@ -61,6 +61,9 @@ lacks() { grep "$@"; [ $? = 1 ]; } # [OPTION OF grep...] PATTERN
 # Prints the files with a match, and succeeds if there is one. grep alone fails despite a match if another file vanishes.
 files_containing() { { grep -rla -D skip "$@" || :; } | grep ''; } # [OPTION OF grep...] PATTERN FOLDER...
 
+# A socket exists a moment before it accepts connections, and wg deletes one that refuses it.
+accepts_connections() { python3 -IS -c 'import socket, sys; socket.socket(socket.AF_UNIX).connect(sys.argv[1])' "$1"; } # SOCKET
+
 # The command succeeds for SECONDS, however often it is asked.
 stays() { # SECONDS COMMAND...
     local wait_end=$((SECONDS + $1 + 1))

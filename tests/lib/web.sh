@@ -39,7 +39,7 @@ desk_is_device() { # NAME RIGHT [OPTION...]
         ip -n "ppn-$LAB-switch" link set desk master lan up &&
         ip -n "$desk" address add 10.99.9.1/16 dev eth0 && ip -n "$desk" link set eth0 up || fail "no NIC"
     WG_PROCESS_FOREGROUND=1 ip netns exec "$desk" wireguard-go -f "$nic" >/dev/null 2>&1 &
-    within 30 test -S "/run/wireguard/$nic.sock" || fail "wireguard-go does not start"
+    within 30 accepts_connections "/run/wireguard/$nic.sock" || fail "wireguard-go does not start"
     grep -v '^Address\|^DNS' "$work/device.conf" | ip netns exec "$desk" wg setconf "$nic" /dev/stdin || fail "wg setconf"
     ip -n "$desk" link set "$nic" mtu 1420 up
     for item in $(desk_setting Address); do ip -n "$desk" address add "$item" dev "$nic" || fail "address $item"; done
