@@ -3,9 +3,20 @@
 declare -A background=()
 cleanup_max_s=180
 
+# Use a job's pid only while this holds. Bash reaps a job as soon as it ends, and any process may then get its pid.
+is_running() { # NAME
+    [[ ! -e $results/$1.status && $'\n'$(jobs -rp)$'\n' = *$'\n'${background[$1]}$'\n'* ]]
+}
+
 begin() { # NAME NICENESS COMMAND...
+    rm -f "$results/$1.status"
+    : >"$results/$1.log"
     set -m # a process group of its own, so that all of it can be ended
-    (renice -n "$2" $BASHPID >/dev/null 2>&1; "${@:3}") </dev/null >"$results/$1.log" 2>&1 &
+    (
+        renice -n "$2" $BASHPID >/dev/null 2>&1
+        ("${@:3}")
+        echo $? >"$results/$1.status.new" && mv "$results/$1.status"{.new,}
+    ) </dev/null >>"$results/$1.log" 2>&1 &
     background[$1]=$!
     set +m
 }
@@ -22,23 +33,33 @@ interruptible() { # COMMAND...
     unset "background[current]"
 }
 
+# Shows the job's output until it ends, and returns its status. A job that was killed has left none, and fails.
 finish() { # NAME
-    local pid=${background[$1]-}
-    [ -n "$pid" ] || return 0
-    interruptible tail -n +1 -f --pid="$pid" "$results/$1.log"
+    [ -n "${background[$1]-}" ] || return 0
+    {
+        while is_running "$1"; do cat || return; sleep 0.5; done
+        cat
+    } <"$results/$1.log"
     unset "background[$1]"
-    wait "$pid"
+
+    [ -e "$results/$1.status" ] || return 1
+    return "$(<"$results/$1.status")"
 }
 
 # CTest ends at once, so this waits for the rest of its process group: tests/lib/limit.sh stays until its test has cleaned up.
 stop_all() {
-    local pid end=$((SECONDS + cleanup_max_s))
-    [ ${#background[@]} -gt 0 ] || return 0
+    local name groups=() end=$((SECONDS + cleanup_max_s))
+    for name in "${!background[@]}"; do ! is_running "$name" || groups+=("${background[$name]}"); done
+    [ ${#groups[@]} -gt 0 ] || return 0
     echo "Stopping the tests and removing their labs..."
-    for pid in "${background[@]}"; do kill -- "-$pid"; done 2>/dev/null
+    kill -- "${groups[@]/#/-}" 2>/dev/null
 
-    for pid in "${background[@]}"; do
-        while pgrep --pgroup "$pid" --runstates D,R,S >/dev/null && ((SECONDS < end)); do sleep 0.2; done
+    # A group is forgotten as soon as it is empty, because its number is then free too.
+    while ((${#groups[@]} > 0 && SECONDS < end)); do
+        sleep 0.2
+        for name in "${!groups[@]}"; do
+            pgrep --pgroup "${groups[name]}" --runstates D,R,S >/dev/null || unset "groups[name]"
+        done
     done 2>/dev/null
     ((SECONDS < end)) || echo "A test is still cleaning up. If its lab stays in /run/ppn-lab, run: sudo tools/lab down --name NAME"
 }
