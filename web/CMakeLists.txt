@@ -7,10 +7,10 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/* ${docs}/*.md ${docs}
 file(MAKE_DIRECTORY ${copy})
 
 add_custom_command(OUTPUT ${copy}/installed
-    COMMAND ${CMAKE_COMMAND} -E copy package.json package-lock.json ${copy}
-    COMMAND ${NPM} --prefix ${copy} ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
+    COMMAND ${CMAKE_COMMAND} -E copy .npmrc package.json package-lock.json ${copy}
+    COMMAND ${NPM} --prefix ${copy} ci --omit=dev --ignore-scripts --loglevel=error
     COMMAND ${CMAKE_COMMAND} -E touch ${copy}/installed
-    DEPENDS package.json package-lock.json WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+    DEPENDS .npmrc package.json package-lock.json WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
     COMMENT "Fetching the web UI's libraries with npm")
 add_custom_command(OUTPUT ${page}/index.html
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${copy}/src ${copy}/scripts

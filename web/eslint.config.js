@@ -1,11 +1,12 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import ts from "typescript-eslint";
 
 const markup = "^(innerHTML|outerHTML|insertAdjacentHTML|dangerouslySetInnerHTML|srcdoc|setHTMLUnsafe|createContextualFragment)$";
 const message = "Text from members and guests must stay text: render it as a child.";
 
-export default ts.config({ ignores: ["eslint.config.js"] }, js.configs.recommended, ts.configs.strictTypeChecked, {
-  languageOptions: { parserOptions: { project: true, tsconfigRootDir: new URL(".", import.meta.url).pathname } },
+export default defineConfig({ ignores: ["eslint.config.js"] }, js.configs.recommended, ts.configs.strictTypeChecked, {
+  languageOptions: { parserOptions: { project: true, tsconfigRootDir: import.meta.dirname } },
   rules: {
     "no-undef": "off", // tsc checks it
     "no-eval": "error",

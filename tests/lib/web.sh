@@ -52,5 +52,5 @@ browse() { # FILE-IN-web/browser [ARGUMENT...]
     # shellcheck disable=SC2016 # the inner shell expands them
     env -u http_proxy -u https_proxy -u HTTP_PROXY -u HTTPS_PROXY -u all_proxy -u ALL_PROXY ip netns exec "$desk" \
         sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$work/resolv.conf" \
-        node "$root/web/scripts/run.js" "$root/web/browser/$1" "${@:2}" || fail "the web UI"
+        node "$root/web/browser/$1" "${@:2}" || fail "the web UI"
 }

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page, Route } from "playwright-core";
-import type { HistoryEntry } from "../src/api/schema";
-import { SIZES } from "./chromium";
-import { button, checkScreen, visit } from "./lab";
-import { makeScene, NOW } from "./scenes";
-import { routeOf, served } from "./served";
-import { StandIn } from "./stand-in";
+import type { HistoryEntry } from "../src/api/schema.ts";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, visit } from "./lab.ts";
+import { makeScene, NOW } from "./scenes.ts";
+import { routeOf, served } from "./served.ts";
+import { StandIn } from "./stand-in.ts";
 
 const [folder = ""] = process.argv.slice(2);
 const bin = process.env.PPN_BIN ?? "";

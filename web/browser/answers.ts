@@ -1,9 +1,9 @@
 // The stand-in's responses. test/stand-in.test.ts validates all of them against docs/reference/openapi.yaml.
-import type { Machine } from "../src/api/schema";
-import { GIB, MIB } from "../src/lib/format";
-import type { Recipe } from "../src/screens/new/recipes";
-import { appStatus } from "./app-status";
-import { MINUTE, NOW, type Scene, step, uuid } from "./scenes";
+import type { Machine } from "../src/api/schema.ts";
+import { GIB, MIB } from "../src/lib/format.ts";
+import type { Recipe } from "../src/screens/new/recipes.ts";
+import { appStatus } from "./app-status.ts";
+import { MINUTE, NOW, type Scene, step, uuid } from "./scenes.ts";
 
 /** A pseudo-random number from 0 to 1, which depends only on the arguments. */
 const noise = (a: number, b = 0) => Math.abs(Math.sin(a * 12.9898 + b * 78.233) * 43758.5453) % 1;

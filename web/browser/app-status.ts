@@ -1,6 +1,6 @@
 // The status that the stand-in's apps report. folders-story.ts tests the real recipe.
-import { GIB } from "../src/lib/format";
-import { ACCESS_OPTIONS, type ActionField, type AppStatus, type FileFailure } from "../src/screens/app/status";
+import { GIB } from "../src/lib/format.ts";
+import { ACCESS_OPTIONS, type ActionField, type AppStatus, type FileFailure } from "../src/screens/app/status.ts";
 
 export const PERSON = { id: "5f".repeat(8), name: "Jürgen" };
 export const failure = (path: string): FileFailure => ({ path, code: "denied", message: "the NAS refuses to read it" });

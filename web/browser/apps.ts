@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { button, checkScreen, posted, type Visit } from "./lab";
-import { makeScene, problem, step } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go } from "./steps";
-import { openTab } from "./vm-page";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, posted, type Visit } from "./lab.ts";
+import { makeScene, problem, step } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 /** Answers dry runs of `ppn up` with the given result, and real runs with a failure. Returns the list of real runs. */
 async function answerUp(page: Page, changes: string[], notes: string, removed: string[] = []): Promise<Record<string, unknown>[]> {

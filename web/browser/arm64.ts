@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Locator } from "playwright-core";
-import { button, checkScreen, type Visit } from "./lab";
-import { makeScene } from "./scenes";
-import { StandIn } from "./stand-in";
-import { emptySystem } from "./steps";
-import { chooseFromMenu, openTab } from "./vm-page";
+import { button, checkScreen, type Visit } from "./lab.ts";
+import { makeScene } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { emptySystem } from "./steps.ts";
+import { chooseFromMenu, openTab } from "./vm-page.ts";
 
 /** The first option leaves the choice to PPN. */
 async function offered(select: Locator): Promise<string[]> {

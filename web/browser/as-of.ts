@@ -1,5 +1,5 @@
 // tests/system/web/as-of: the loss of a bucket, its earlier state, and a download on the system disk.
-import { button, confirm, checkScreen, visit } from "./lab";
+import { button, confirm, checkScreen, visit } from "./lab.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -1,8 +1,8 @@
 // Measures what an open Home page costs its machine, and prints it as JSON. `tools/bench home` runs this once for each version.
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { launch, LOW_CPU, settled, SIZES } from "./chromium";
-import { served } from "./served";
+import { launch, LOW_CPU, settled, SIZES } from "./chromium.ts";
+import { served } from "./served.ts";
 
 /** Lets the requests for the first screen finish. */
 const LOADING_MS = 3000;

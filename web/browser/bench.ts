@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Page } from "playwright-core";
-import type { PoolEvent } from "../src/api/schema";
-import { launch, settled, SIZES } from "./chromium";
-import { makeScene } from "./scenes";
-import { routeOf, served } from "./served";
-import { StandIn } from "./stand-in";
+import type { PoolEvent } from "../src/api/schema.ts";
+import { launch, settled, SIZES } from "./chromium.ts";
+import { makeScene } from "./scenes.ts";
+import { routeOf, served } from "./served.ts";
+import { StandIn } from "./stand-in.ts";
 
 const GOALS = { bytes: 220_000, ms: 200, daemonBytes: 1_000_000 };
 const CHANGES = 10;

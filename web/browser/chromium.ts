@@ -16,7 +16,8 @@ export function launch(...args: string[]): Promise<Browser> {
 export const LOW_CPU = [
   "--in-process-gpu",
   "--disable-software-rasterizer",
-  "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface", // This replaces Playwright's list, so it repeats Playwright's second entry.
+  // This replaces Playwright's list, so all features but the first are copied from there.
+  "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface,SkipListAccountsWithoutGaiaCookies",
   "--js-flags=--no-turbofan --no-maglev --single-threaded-gc --min-semi-space-size=16",
 ];
 

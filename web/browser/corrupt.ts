@@ -1,6 +1,6 @@
 // Recovers two VMs with corrupt disks; tests/system/web/corrupt starts it.
-import { button, confirm, checkScreen, visit } from "./lab";
-import { problem } from "./steps";
+import { button, confirm, checkScreen, visit } from "./lab.ts";
+import { problem } from "./steps.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

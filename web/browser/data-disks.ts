@@ -1,10 +1,10 @@
 // Creates a thin VM with a data disk, resizes it, clones it and restores it; tests/system/web/data-disks starts it.
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { choose, dialog, field, go, isRefused, sees, tick, vmIs } from "./month-tools";
-import { pickTime } from "./steps";
-import { chooseFromMenu, openTab } from "./vm-page";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { choose, dialog, field, go, isRefused, sees, tick, vmIs } from "./month-tools.ts";
+import { pickTime } from "./steps.ts";
+import { chooseFromMenu, openTab } from "./vm-page.ts";
 
 const destination = process.argv.at(-1) ?? "";
 

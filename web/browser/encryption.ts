@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Encryption, Vm } from "../src/api/schema";
-import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
-import { emptySystem, problem } from "./steps";
-import { openTab } from "./vm-page";
+import type { Encryption, Vm } from "../src/api/schema.ts";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab.ts";
+import { emptySystem, problem } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 const [labTool = ""] = process.argv.slice(2);
 

@@ -1,5 +1,5 @@
 // tests/system/backup/append-only browser: two of the four backups of "web" have expired.
-import { button, checkScreen, visit } from "./lab";
+import { button, checkScreen, visit } from "./lab.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Upgrade } from "../src/api/schema";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { addAuthenticator, trustRoot } from "./passkey";
-import { go, problem, revealProblem, withDetails } from "./steps";
+import type { Upgrade } from "../src/api/schema.ts";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { addAuthenticator, trustRoot } from "./passkey.ts";
+import { go, problem, revealProblem, withDetails } from "./steps.ts";
 
 const { FEED_URL: url = "", FEED_HASH: hash = "", FEED_MACHINE: machine = "", FEED_WORK: work = "" } = process.env;
 const keyFile = (name: string) => readFileSync(join(work, "site", `${name}.pub`), "utf8");

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, visit } from "./lab";
-import { rowAction } from "./table";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, visit } from "./lab.ts";
+import { rowAction } from "./table.ts";
 
 const folder = process.argv.at(-1) ?? "";
 const putsBack = folder === "put-back";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { confirm, ppn } from "./lab";
-import { checkScreen, dialog, field, go, isRefused, sees } from "./month-tools";
+import { confirm, ppn } from "./lab.ts";
+import { checkScreen, dialog, field, go, isRefused, sees } from "./month-tools.ts";
 
 /** Takes the VM web off the internet, and puts it back. */
 export async function firewall(page: Page): Promise<void> {

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { AppStatus } from "../src/screens/app/status";
-import { FOLDERS, PERSON } from "./app-status";
-import { SIZES } from "./chromium";
-import { link, pictures } from "./folders-tools";
-import { button, confirm, posted, visit } from "./lab";
-import { makeScene } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go } from "./steps";
+import type { AppStatus } from "../src/screens/app/status.ts";
+import { FOLDERS, PERSON } from "./app-status.ts";
+import { SIZES } from "./chromium.ts";
+import { link, pictures } from "./folders-tools.ts";
+import { button, confirm, posted, visit } from "./lab.ts";
+import { makeScene } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go } from "./steps.ts";
 
 const OFFER = "Offer <b>for</b> the town hall, 100% final #2.docx";
 /** The browser's clock is fixed, so that "Yesterday" does not depend on when the test runs. */

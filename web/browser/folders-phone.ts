@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { link, pictures, succeeds, work } from "./folders-tools";
-import { button, confirm, ppn, until, visit } from "./lab";
-import { addAuthenticator, trustRoot } from "./passkey";
-import { go } from "./steps";
+import { SIZES } from "./chromium.ts";
+import { link, pictures, succeeds, work } from "./folders-tools.ts";
+import { button, confirm, ppn, until, visit } from "./lab.ts";
+import { addAuthenticator, trustRoot } from "./passkey.ts";
+import { go } from "./steps.ts";
 
 const CLICKS_MAX = 5;
 const OFFER = "Büro & Co, 100% #1.txt";

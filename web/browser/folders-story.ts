@@ -18,11 +18,11 @@ import {
   smb,
   succeeds,
   work,
-} from "./folders-tools";
-import { button, confirm, until, type Visit } from "./lab";
-import { actAsPersonDevice } from "./person";
-import { go, openPerson, problem } from "./steps";
-import { chooseFromMenu } from "./vm-page";
+} from "./folders-tools.ts";
+import { button, confirm, until, type Visit } from "./lab.ts";
+import { actAsPersonDevice } from "./person.ts";
+import { go, openPerson, problem } from "./steps.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 const NAS = "10.99.0.9";
 const OFFER = '"Büro & Co/offer.txt"';

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, run, type Visit, visit } from "./lab";
-import { go } from "./steps";
-import { openTab } from "./vm-page";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, run, type Visit, visit } from "./lab.ts";
+import { go } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 export const [work = ""] = process.argv.slice(2);
 /** The timeout for the first setup and for opening a backup for the first time, which are slow on a busy machine. */

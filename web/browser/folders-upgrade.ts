@@ -1,10 +1,10 @@
 // Upgrades shared folders from 0.4.0. tests/system/web/folders-upgrade starts this with its folder and the names of steps.
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { administer, assertWrites, card, note, officeAddress, pictures, play, shownLogin, smb, succeeds } from "./folders-tools";
-import { button, confirm, until } from "./lab";
-import { go, problem } from "./steps";
-import { chooseFromMenu } from "./vm-page";
+import { administer, assertWrites, card, note, officeAddress, pictures, play, shownLogin, smb, succeeds } from "./folders-tools.ts";
+import { button, confirm, until } from "./lab.ts";
+import { go, problem } from "./steps.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 async function openFromProblem(page: Page, text: string): Promise<void> {
   await go(page, "Home");

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Vm } from "../src/api/schema";
-import { GIB } from "../src/lib/format";
-import { appStatus, failure, FOLDERS, PERSON } from "./app-status";
-import { administer } from "./folders-tools";
-import { button, confirm, checkScreen, posted, type Visit } from "./lab";
-import { makeScene, problem, step } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go } from "./steps";
-import { chooseFromMenu } from "./vm-page";
+import type { Vm } from "../src/api/schema.ts";
+import { GIB } from "../src/lib/format.ts";
+import { appStatus, failure, FOLDERS, PERSON } from "./app-status.ts";
+import { administer } from "./folders-tools.ts";
+import { button, confirm, checkScreen, posted, type Visit } from "./lab.ts";
+import { makeScene, problem, step } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go } from "./steps.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 type Report = (change: Partial<Vm>) => void;
 

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, confirm, run, until, type Visit, visit } from "./lab";
-import { openTab } from "./vm-page";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, confirm, run, until, type Visit, visit } from "./lab.ts";
+import { openTab } from "./vm-page.ts";
 
 const folder = process.argv.at(-1) ?? "";
 const store = join(folder, ".pki", "nssdb"); // Chromium stores imported certificates here.

@@ -1,10 +1,10 @@
 // tests/system/web/import: a server is imported in both ways, and a VM gets another LAN interface and a rescue ISO.
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import type { Vm } from "../src/api/schema";
-import { button, confirm, checkScreen, posted, ppn, visit } from "./lab";
-import { emptySystem } from "./steps";
-import { chooseFromMenu, openTab } from "./vm-page";
+import type { Vm } from "../src/api/schema.ts";
+import { button, confirm, checkScreen, posted, ppn, visit } from "./lab.ts";
+import { emptySystem } from "./steps.ts";
+import { chooseFromMenu, openTab } from "./vm-page.ts";
 
 const MAC = "00:50:56:12:ab:cd";
 const ova = process.argv.at(-1) ?? "";

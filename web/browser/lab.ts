@@ -9,9 +9,9 @@ import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
-import { violations } from "./axe";
-import { launch, LOW_CPU, settled, SIZES } from "./chromium";
-import { speakNonsense } from "./nonsense";
+import { violations } from "./axe.ts";
+import { launch, LOW_CPU, settled, SIZES } from "./chromium.ts";
+import { speakNonsense } from "./nonsense.ts";
 
 /** Only a test that fails waits this long. On a busy machine a guest needs minutes to boot. */
 const WAIT_MS = 400_000;
@@ -77,13 +77,15 @@ export class Visit {
   readonly faults: string[] = [];
   /** If true, tabs that are opened from now on receive nonsense instead of the daemon's messages. */
   nonsense = false;
+  readonly browser: Browser;
+  private readonly node: string;
   private server?: ChildProcessByStdio<Writable, Readable, null>;
   private links?: AsyncIterator<string, undefined>;
 
-  constructor(
-    readonly browser: Browser,
-    private readonly node: string,
-  ) {}
+  constructor(browser: Browser, node: string) {
+    this.browser = browser;
+    this.node = node;
+  }
 
   async link(): Promise<string> {
     this.server?.stdin.write("\n");

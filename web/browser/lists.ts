@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Answer } from "../src/api/schema";
-import { button, checkScreen, confirm, ppn } from "./lab";
-import { NONSENSE } from "./nonsense";
-import { go } from "./steps";
-import { bulkButton, results, rowTick } from "./table";
+import type { Answer } from "../src/api/schema.ts";
+import { button, checkScreen, confirm, ppn } from "./lab.ts";
+import { NONSENSE } from "./nonsense.ts";
+import { go } from "./steps.ts";
+import { bulkButton, results, rowTick } from "./table.ts";
 
 async function cordon(page: Page): Promise<void> {
   await go(page, "Machines");

@@ -1,5 +1,5 @@
 // The web UI on n2, which is away and has the admin key; tests/system/encryption/keys-away-devices starts it.
-import { assertAccessible, button, confirm, visit } from "./lab";
+import { assertAccessible, button, confirm, visit } from "./lab.ts";
 
 const HINT = /tablet has view-only access until you unlock it\.\s*On a machine at its usual location, run: ppn device unlock tablet/;
 

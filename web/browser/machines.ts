@@ -4,9 +4,9 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Machine, Task, Vm } from "../src/api/schema";
-import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
-import { problem } from "./steps";
+import type { Machine, Task, Vm } from "../src/api/schema.ts";
+import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab.ts";
+import { problem } from "./steps.ts";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { assertAccessible, button, confirm, visit } from "./lab";
-import { pickTime } from "./steps";
-import { openTab } from "./vm-page";
+import { assertAccessible, button, confirm, visit } from "./lab.ts";
+import { pickTime } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Locator, Page, Route } from "playwright-core";
-import { BULK_REQUESTS_MAX } from "../src/table/batch";
-import { SIZES } from "./chromium";
-import { button, confirm, ppn, run, until, visit } from "./lab";
-import { checkScreen, go, LAB, sees, vms, WORK } from "./month-tools";
-import { bulkButton, results, rowTick } from "./table";
+import { BULK_REQUESTS_MAX } from "../src/table/batch.ts";
+import { SIZES } from "./chromium.ts";
+import { button, confirm, ppn, run, until, visit } from "./lab.ts";
+import { checkScreen, go, LAB, sees, vms, WORK } from "./month-tools.ts";
+import { bulkButton, results, rowTick } from "./table.ts";
 
 const KEYS_MAX = 60;
 const SHOP = Array.from({ length: 10 }, (_, index) => `vm-${index + 1}-1`);

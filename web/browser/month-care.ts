@@ -5,8 +5,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { button, confirm, ppn, run, until } from "./lab";
+import { SIZES } from "./chromium.ts";
+import { button, confirm, ppn, run, until } from "./lab.ts";
 import {
   act,
   choose,
@@ -24,10 +24,10 @@ import {
   cliJson,
   vmIs,
   WORK,
-} from "./month-tools";
-import { pickTime } from "./steps";
-import { tab } from "./vm-page";
-import { rowAction } from "./table";
+} from "./month-tools.ts";
+import { pickTime } from "./steps.ts";
+import { tab } from "./vm-page.ts";
+import { rowAction } from "./table.ts";
 
 const USB = join(WORK, "usb/ppn");
 const NAS = `sftp:anna@${DESK}:backups`;

@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import type { Vm } from "../src/api/schema";
-import { drawn, settled, SIZES } from "./chromium";
-import { assertAccessible, button, confirm, ppn, until, type Visit } from "./lab";
+import type { Vm } from "../src/api/schema.ts";
+import { drawn, settled, SIZES } from "./chromium.ts";
+import { assertAccessible, button, confirm, ppn, until, type Visit } from "./lab.ts";
 
 export const [LAB = "", WORK = "", ...CHOSEN] = process.argv.slice(2);
 /** The browser's own address in the lab. */

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { GIB, MIB } from "../src/lib/format";
-import { button, confirm, ppn, run, until } from "./lab";
+import { GIB, MIB } from "../src/lib/format.ts";
+import { button, confirm, ppn, run, until } from "./lab.ts";
 import {
   act,
   choose,
@@ -23,8 +23,8 @@ import {
   vmIs,
   vms,
   WORK,
-} from "./month-tools";
-import { chooseFromMenu, openTab } from "./vm-page";
+} from "./month-tools.ts";
+import { chooseFromMenu, openTab } from "./vm-page.ts";
 
 async function upload(page: Page, file: string): Promise<void> {
   await field(page, "File").setInputFiles(file);

@@ -1,7 +1,7 @@
 // The steps of tests/system/web/month. Each depends on the earlier ones, and the arguments select which ones run.
-import { visit } from "./lab";
-import { alerts, backups, devices, images, phone, destinations } from "./month-care";
-import { CHOSEN } from "./month-tools";
+import { visit } from "./lab.ts";
+import { alerts, backups, devices, images, phone, destinations } from "./month-care.ts";
+import { CHOSEN } from "./month-tools.ts";
 import {
   cancel,
   changes,
@@ -17,7 +17,7 @@ import {
   power,
   snapshots,
   trash,
-} from "./month-vms";
+} from "./month-vms.ts";
 
 const PARTS = {
   firstVm,

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Vm } from "../src/api/schema";
-import { button, confirm, ppn } from "./lab";
-import { checkScreen, dialog, go, isRefused, sees } from "./month-tools";
-import { chooseFromMenu } from "./vm-page";
+import type { Vm } from "../src/api/schema.ts";
+import { button, confirm, ppn } from "./lab.ts";
+import { checkScreen, dialog, go, isRefused, sees } from "./month-tools.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 const LAN = "Connect to the office network";
 

@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Download, Locator, Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, confirm, run, until, visit } from "./lab";
-import { addAuthenticator } from "./passkey";
-import { go, newVm, openPerson, problem, terminal, type } from "./steps";
-import { openTab } from "./vm-page";
-import { rowAction } from "./table";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, confirm, run, until, visit } from "./lab.ts";
+import { addAuthenticator } from "./passkey.ts";
+import { go, newVm, openPerson, problem, terminal, type } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
+import { rowAction } from "./table.ts";
 
 const [labTool = "", plug = "", folder = ""] = process.argv.slice(2);
 const lab = process.env.PPN_LAB_NAME ?? "";

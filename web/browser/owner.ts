@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
-import { addAuthenticator, trustRoot } from "./passkey";
-import { openPerson } from "./steps";
-import { openTab } from "./vm-page";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab.ts";
+import { addAuthenticator, trustRoot } from "./passkey.ts";
+import { openPerson } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 const show = (page: Page, screen: string) => page.goto(`https://pool.ppn/#/${screen}`);

@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { run } from "./lab";
+import { run } from "./lab.ts";
 
 /** Uses `folder` as Chromium's home folder, and trusts the root.crt in it, because a passkey requires HTTPS. */
 export async function trustRoot(folder: string): Promise<void> {

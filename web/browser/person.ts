@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { assertAccessible, button, confirm, run, until, type Visit } from "./lab";
-import { searchPool } from "./search";
-import { go, openPerson } from "./steps";
+import { SIZES } from "./chromium.ts";
+import { assertAccessible, button, confirm, run, until, type Visit } from "./lab.ts";
+import { searchPool } from "./search.ts";
+import { go, openPerson } from "./steps.ts";
 
 const NAME = "Änna <b>bold</b>";
 

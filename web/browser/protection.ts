@@ -1,6 +1,6 @@
 // tests/system/backup/protection browser: the bucket "locked" has one backup, and "versioned" has an append-only key.
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, visit } from "./lab";
+import { button, confirm, checkScreen, visit } from "./lab.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -17,9 +17,9 @@ import {
   smb,
   succeeds,
   work,
-} from "./folders-tools";
-import { button, confirm, run, until } from "./lab";
-import { go, problem } from "./steps";
+} from "./folders-tools.ts";
+import { button, confirm, run, until } from "./lab.ts";
+import { go, problem } from "./steps.ts";
 
 const ORIGINALS = join(work, "originals");
 const JUNK = join(work, "junk");

@@ -4,8 +4,8 @@ import { spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { drawn, launch, settled } from "./chromium";
-import { routeOf, served } from "./served";
+import { drawn, launch, settled } from "./chromium.ts";
+import { routeOf, served } from "./served.ts";
 
 /** Defined in the browser by the script of xterm.js. */
 declare const Terminal: typeof xterm.Terminal;

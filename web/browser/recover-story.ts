@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import type { Vm } from "../src/api/schema";
-import { SIZES } from "./chromium";
-import { button, checkScreen, ppn, run, until, type Visit, visit } from "./lab";
-import { addAuthenticator, trustRoot } from "./passkey";
-import { go, pickTime } from "./steps";
+import type { Vm } from "../src/api/schema.ts";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, ppn, run, until, type Visit, visit } from "./lab.ts";
+import { addAuthenticator, trustRoot } from "./passkey.ts";
+import { go, pickTime } from "./steps.ts";
 
 const CLICKS_MAX = 5;
 

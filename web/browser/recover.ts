@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { UsbDisk } from "../src/api/schema";
-import { GIB } from "../src/lib/format";
-import { SIZES } from "./chromium";
-import { button, checkScreen, posted, type Visit } from "./lab";
-import { makeScene, MINUTE, NOW, type Scene, step, uuid } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go, pickTime } from "./steps";
+import type { UsbDisk } from "../src/api/schema.ts";
+import { GIB } from "../src/lib/format.ts";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, posted, type Visit } from "./lab.ts";
+import { makeScene, MINUTE, NOW, type Scene, step, uuid } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go, pickTime } from "./steps.ts";
 
 const VOLUME = { size_bytes: 931 * GIB, type: "ext4", label: "PPN backups", path: "/media/ppn-usb/3f2a9c1e/ppn" };
 const DISK: UsbDisk = {

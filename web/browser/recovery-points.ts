@@ -1,8 +1,8 @@
 // tests/system/replica/recovery-page starts this. The VM "books" has just crashed, so it gets one recovery point.
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { go } from "./steps";
-import { openTab } from "./vm-page";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { go } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

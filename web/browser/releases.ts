@@ -1,11 +1,11 @@
 // Tests the release feed against the stand-in, as a step of story.ts. feed.ts tests a real release feed.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { SIZES } from "./chromium";
-import { button, checkScreen, posted, type Visit } from "./lab";
-import { makeScene, readyFeed } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go } from "./steps";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, posted, type Visit } from "./lab.ts";
+import { makeScene, readyFeed } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go } from "./steps.ts";
 
 export async function releases(here: Visit): Promise<void> {
   const standIn = new StandIn(makeScene("three"), join(process.env.PPN_BIN ?? "", "../share/ppn/web"));

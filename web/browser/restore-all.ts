@@ -1,7 +1,7 @@
 // tests/system/web/restore-all: the preview, the confirmation and the report of "Restore everything".
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, visit } from "./lab";
-import { go, problem, revealProblem } from "./steps";
+import { button, confirm, checkScreen, visit } from "./lab.ts";
+import { go, problem, revealProblem } from "./steps.ts";
 
 const [folder = "", password = ""] = process.argv.slice(2);
 

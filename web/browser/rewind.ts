@@ -1,7 +1,7 @@
 // tests/system/replica/rewind-page starts this. The disks of "books" and "mail" have gone back in time, and n1 has lost "shop" and "test".
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { go, problem, withDetails } from "./steps";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { go, problem, withDetails } from "./steps.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -1,6 +1,6 @@
 // Pools that a lab cannot provide, such as ones with batteries and sensors, a day of figures, or 50 machines.
-import type { Feed, FeedRelease, HistoryEntry, Join, Machine, Problem, Status, Step, Task, Vm, WhatIf } from "../src/api/schema";
-import { GIB } from "../src/lib/format";
+import type { Feed, FeedRelease, HistoryEntry, Join, Machine, Problem, Status, Step, Task, Vm, WhatIf } from "../src/api/schema.ts";
+import { GIB } from "../src/lib/format.ts";
 
 export const SCENES = ["empty", "three", "hundred", "large", "broken"] as const;
 export type SceneName = (typeof SCENES)[number];

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Page } from "playwright-core";
-import { violations } from "./axe";
-import { drawn, launch, settled, type Size, SIZES } from "./chromium";
-import { makeScene, type SceneName, uuid } from "./scenes";
-import { StandIn } from "./stand-in";
+import { violations } from "./axe.ts";
+import { drawn, launch, settled, type Size, SIZES } from "./chromium.ts";
+import { makeScene, type SceneName, uuid } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
 
 const EVERYWHERE = ["", "folders", "people", "vms", "machines", "activity", "new", "backups", "recover", "settings"];
 const VM_DIALOGS = ["Take snapshot", "Resize", "Move", "Clone", "Rename", "Options", "Attach a USB device", "Add notes", "Remove"];

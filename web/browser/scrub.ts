@@ -1,8 +1,8 @@
 // tests/system/scrub/page starts this. The VM "books" has two damaged blocks, and its replica can repair one.
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { go } from "./steps";
-import { openTab } from "./vm-page";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { go } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Sealing, Vm } from "../src/api/schema";
-import { assertAccessible, button, confirm, ppn, until, Visit, visit } from "./lab";
-import { addAuthenticator, trustRoot } from "./passkey";
-import { emptySystem, go, problem } from "./steps";
-import { openTab, tab } from "./vm-page";
+import type { Sealing, Vm } from "../src/api/schema.ts";
+import { assertAccessible, button, confirm, ppn, until, Visit, visit } from "./lab.ts";
+import { addAuthenticator, trustRoot } from "./passkey.ts";
+import { emptySystem, go, problem } from "./steps.ts";
+import { openTab, tab } from "./vm-page.ts";
 
 const [folder = "", release = ""] = process.argv.slice(2);
 const policy = async () => JSON.parse(await ppn("n1", "sealing", "--json")) as Sealing;

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { button, checkScreen, posted, type Visit } from "./lab";
-import { makeScene } from "./scenes";
-import { StandIn } from "./stand-in";
-import { go } from "./steps";
+import { button, checkScreen, posted, type Visit } from "./lab.ts";
+import { makeScene } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { go } from "./steps.ts";
 
 async function openByKeyboard(page: Page, query: string, result: RegExp, hash: RegExp): Promise<void> {
   await page.keyboard.press("Control+k");

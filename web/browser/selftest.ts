@@ -1,6 +1,6 @@
 // tests/system/selftest/page starts this. The connection to n2 drops large packets.
-import { assertAccessible, button, checkScreen, visit } from "./lab";
-import { go } from "./steps";
+import { assertAccessible, button, checkScreen, visit } from "./lab.ts";
+import { go } from "./steps.ts";
 
 const SELFTEST_MS = 300_000;
 

@@ -4,9 +4,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
-import type { Session } from "../src/store/session";
-import { ANSWERS, COMMANDS, firstEvents, stamped } from "./answers";
-import type { Scene } from "./scenes";
+import type { Session } from "../src/store/session.ts";
+import { ANSWERS, COMMANDS, firstEvents, stamped } from "./answers.ts";
+import type { Scene } from "./scenes.ts";
 
 const TYPES: Partial<Record<string, string>> = {
   ".html": "text/html",
@@ -19,7 +19,9 @@ const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 const HEARTBEAT_MS = 5000;
 
 export class StandIn {
+  readonly scene: Scene;
   right: Session["right"] = "owner";
+  private readonly root: string;
   /** While it is set, /v1/events is refused. */
   private away = false;
   private readonly watchers = new Set<ServerResponse>();
@@ -27,10 +29,10 @@ export class StandIn {
   private readonly heartbeat = setInterval(() => this.emit({ type: "heartbeat" }), HEARTBEAT_MS);
 
   /** `root` contains the built web UI. */
-  constructor(
-    readonly scene: Scene,
-    private readonly root: string,
-  ) {}
+  constructor(scene: Scene, root: string) {
+    this.scene = scene;
+    this.root = root;
+  }
 
   /** Returns the web UI's URL. */
   async listen(): Promise<string> {

@@ -1,7 +1,7 @@
 // Steps that several stories share.
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import { assertAccessible, button, confirm, until } from "./lab";
+import { assertAccessible, button, confirm, until } from "./lab.ts";
 
 export const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 /** The row on Home for the problem with this code. */

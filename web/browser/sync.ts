@@ -1,10 +1,10 @@
 // Synchronous replication in a lab of three; tests/system/sync/page starts this. The app "books" runs on n2, and has no replica yet.
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { SIZES } from "./chromium";
-import { button, confirm, checkScreen, ppn, run, until, visit } from "./lab";
-import { turnOnSync, go, problem, revealProblem } from "./steps";
-import { openTab } from "./vm-page";
+import { SIZES } from "./chromium.ts";
+import { button, confirm, checkScreen, ppn, run, until, visit } from "./lab.ts";
+import { turnOnSync, go, problem, revealProblem } from "./steps.ts";
+import { openTab } from "./vm-page.ts";
 
 const [labTool = ""] = process.argv.slice(2);
 const qdisc = (verb: string, ...rest: string[]) => run(labTool, "exec", "n2", "--", "tc", "qdisc", verb, "dev", "eth0", "root", ...rest);

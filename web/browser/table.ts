@@ -1,6 +1,6 @@
 // Operates the table that all lists share.
 import type { Page } from "playwright-core";
-import { button } from "./lab";
+import { button } from "./lab.ts";
 
 export const rowTick = (page: Page, name: string) => page.getByRole("checkbox", { name: `Select ${name}`, exact: true });
 export const bulkButton = (page: Page, name: string) => button(page.getByRole("group", { name: "Actions for the selection" }), name);

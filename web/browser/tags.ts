@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { button, confirm, ppn, until } from "./lab";
-import { dialog, field, go, isRefused, checkScreen, sees } from "./month-tools";
+import { button, confirm, ppn, until } from "./lab.ts";
+import { dialog, field, go, isRefused, checkScreen, sees } from "./month-tools.ts";
 
 /** Edits the tags of the VM web, which is the only one, and filters the list by them. */
 export async function tags(page: Page): Promise<void> {

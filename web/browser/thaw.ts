@@ -1,6 +1,6 @@
 // The frozen VM "web" is thawed in the web UI; tests/system/failover/restart-elsewhere-force starts it.
-import { assertAccessible, button, confirm, visit } from "./lab";
-import { openThaw, THAW } from "./steps";
+import { assertAccessible, button, confirm, visit } from "./lab.ts";
+import { openThaw, THAW } from "./steps.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

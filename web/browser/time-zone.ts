@@ -1,6 +1,6 @@
 // tests/system/web/time-zone: Home proposes the browser's zone, and Settings changes it.
 import assert from "node:assert/strict";
-import { assertAccessible, button, confirm, ppn, visit } from "./lab";
+import { assertAccessible, button, confirm, ppn, visit } from "./lab.ts";
 
 process.env.TZ = "Asia/Calcutta"; // Chromium inherits the zone, and reports it by this old name.
 const zone = async () => (await ppn("n1", "time-zone")).trim();

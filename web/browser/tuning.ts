@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { confirm, ppn, until } from "./lab";
-import { checkScreen, dialog, field, go, isRefused, sees } from "./month-tools";
-import { chooseFromMenu } from "./vm-page";
+import { confirm, ppn, until } from "./lab.ts";
+import { checkScreen, dialog, field, go, isRefused, sees } from "./month-tools.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 /** Gives the VM web a priority, a minimum memory and I/O limits, and removes them again. */
 export async function tuning(page: Page): Promise<void> {

@@ -6,9 +6,9 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Page } from "playwright-core";
-import type { Status, Vm } from "../src/api/schema";
-import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
-import { problem, withDetails } from "./steps";
+import type { Status, Vm } from "../src/api/schema.ts";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab.ts";
+import { problem, withDetails } from "./steps.ts";
 
 const [labTool = "", folder = "", key = "", release = ""] = process.argv.slice(2);
 const older = release === "older";

@@ -1,8 +1,8 @@
 // An upgrade of PPN OS that is rolled back, and tried again; tests/system/web/upgrade starts it.
 import { copyFileSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { assertAccessible, button, confirm, visit } from "./lab";
-import { go } from "./steps";
+import { assertAccessible, button, confirm, visit } from "./lab.ts";
+import { go } from "./steps.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -1,8 +1,8 @@
 // A VM gets a USB device and loses it; tests/system/web/usb-devices starts it.
 import assert from "node:assert/strict";
 import { rename } from "node:fs/promises";
-import { assertAccessible, button, confirm, ppn, visit } from "./lab";
-import { chooseFromMenu } from "./vm-page";
+import { assertAccessible, button, confirm, ppn, visit } from "./lab.ts";
+import { chooseFromMenu } from "./vm-page.ts";
 
 const [plugged = "", pulled = ""] = process.argv.slice(2);
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import { assertAccessible, button, confirm, ppn, run, visit } from "./lab";
+import { assertAccessible, button, confirm, ppn, run, visit } from "./lab.ts";
 
 const [plug = "", nas = ""] = process.argv.slice(2);
 

@@ -1,7 +1,7 @@
 // tests/system/backup/verify browser: the VM "old" has been removed, and its only backup has lost 1 MiB at offset 200 MiB.
 import assert from "node:assert/strict";
-import { button, confirm, checkScreen, ppn, visit } from "./lab";
-import { go, pickTime } from "./steps";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+import { go, pickTime } from "./steps.ts";
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Problem } from "../src/api/schema";
-import { SIZES } from "./chromium";
-import { button, checkScreen, type Visit } from "./lab";
-import { makeScene, problem, step } from "./scenes";
-import { StandIn } from "./stand-in";
-import { chooseFromMenu, menuButton, openTab, tab } from "./vm-page";
+import type { Problem } from "../src/api/schema.ts";
+import { SIZES } from "./chromium.ts";
+import { button, checkScreen, type Visit } from "./lab.ts";
+import { makeScene, problem, step } from "./scenes.ts";
+import { StandIn } from "./stand-in.ts";
+import { chooseFromMenu, menuButton, openTab, tab } from "./vm-page.ts";
 
 const focused = (page: Page) => page.locator(":focus");
 const heading = (page: Page, name: string) => page.getByRole("heading", { name, exact: true });

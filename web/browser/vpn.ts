@@ -1,5 +1,5 @@
 // tests/system/web/vpn: the owner switches the VPN on, adds devices, and tries both the relay and the router.
-import { assertAccessible, button, confirm, visit } from "./lab";
+import { assertAccessible, button, confirm, visit } from "./lab.ts";
 
 await visit("n1", (here) =>
   here.step("the VPN is set up in the web UI", async () => {

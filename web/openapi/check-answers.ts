@@ -1,7 +1,7 @@
 // check-answers.ts FOLDER...: validates the samples that src/api/api_record.c has saved. See tools/check-answers.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { OPERATIONS, violations } from "./spec";
+import { OPERATIONS, violations } from "./spec.ts";
 
 const SAMPLE = /^(\S+ \S+) (\d+) ([^;\n]+)[^\n]*\n(.*)\nend\n$/s;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import type { HistoryEntry } from "../src/api/schema";
-import { ACTIONS, APP_ACTIONS } from "../src/screens/activity/actions";
-import { entrySentence, failureText, noteOf, resultOf, withoutApproved } from "../src/screens/activity/words";
-import { poolOf } from "./pools";
+import type { HistoryEntry } from "../src/api/schema.ts";
+import { ACTIONS, APP_ACTIONS } from "../src/screens/activity/actions.ts";
+import { entrySentence, failureText, noteOf, resultOf, withoutApproved } from "../src/screens/activity/words.ts";
+import { poolOf } from "./pools.ts";
 
 const pool = poolOf("three");
 const DONE = { id: "a", time_unix_ms: 0, who: "phone", via: "device", node: "ant", action: "", subject: "", result: "done" } as const;

@@ -1,12 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AppAction, Port } from "../src/api/schema";
-import { FOLDERS, PERSON } from "../browser/app-status";
-import { problem, step } from "../browser/scenes";
-import { GIB } from "../src/lib/format";
-import { officeHosts, publishedShare, type Reachable } from "../src/screens/app/office";
-import { accessOf, choiceOptions, type Entry, factRows, fieldsToSend, labelOf, partOf, permissionsLine } from "../src/screens/app/status";
-import { proposedDisk } from "../src/screens/shared/sizes";
+import type { AppAction, Port } from "../src/api/schema.ts";
+import { FOLDERS, PERSON } from "../browser/app-status.ts";
+import { problem, step } from "../browser/scenes.ts";
+import { GIB } from "../src/lib/format.ts";
+import { officeHosts, publishedShare, type Reachable } from "../src/screens/app/office.ts";
+import {
+  accessOf,
+  choiceOptions,
+  type Entry,
+  factRows,
+  fieldsToSend,
+  labelOf,
+  partOf,
+  permissionsLine,
+} from "../src/screens/app/status.ts";
+import { proposedDisk } from "../src/screens/shared/sizes.ts";
 
 const vm: Reachable = { id: "1", name: "files", state: "running", lan: true, lan_state: "ok", lan_address: "10.0.0.5" };
 const folder: Entry = { kind: "folder", name: "plans", everyone: "read", rights: { [PERSON.id]: "write" } };

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECIPES } from "../browser/answers";
-import { NOW } from "../browser/scenes";
-import type { Task, Vm } from "../src/api/schema";
-import { vmState } from "../src/lib/states";
-import { askedSettings, explain, DEFAULT_APP_FORM, lastWords, summary, textOf, upCommand, warnings } from "../src/screens/new/recipes";
-import { hasUpdates, health, isWebAddress, lastUpdate, updateNotes } from "../src/screens/shared/apps";
-import { named, poolOf } from "./pools";
+import { RECIPES } from "../browser/answers.ts";
+import { NOW } from "../browser/scenes.ts";
+import type { Task, Vm } from "../src/api/schema.ts";
+import { vmState } from "../src/lib/states.ts";
+import { askedSettings, explain, DEFAULT_APP_FORM, lastWords, summary, textOf, upCommand, warnings } from "../src/screens/new/recipes.ts";
+import { hasUpdates, health, isWebAddress, lastUpdate, updateNotes } from "../src/screens/shared/apps.ts";
+import { named, poolOf } from "./pools.ts";
 
 const poolWith = (change: Partial<Vm>) => poolOf("three", ({ vms }) => Object.assign(named(vms, "wiki"), change));
 const wiki = (change: Partial<Vm>) => named(poolWith(change).vms, "wiki");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasKvm, runsVms } from "../src/lib/states";
-import { opening } from "../src/screens/shared/encryption";
-import { targetLimitation } from "../src/screens/vm/words";
-import { named, poolOf } from "./pools";
+import { hasKvm, runsVms } from "../src/lib/states.ts";
+import { opening } from "../src/screens/shared/encryption.ts";
+import { targetLimitation } from "../src/screens/vm/words.ts";
+import { named, poolOf } from "./pools.ts";
 
 const laptop = named(poolOf("three").machines, "office");
 const pi = { ...laptop, name: "pi", arch: "aarch64", runs_vms: false };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { minimumText } from "../src/screens/vm/balloon";
+import { minimumText } from "../src/screens/vm/balloon.ts";
 
 test("a minimum is shown with the guest's state and its share", () => {
   assert.equal(minimumText({ min_memory_bytes: 0, balloon_state: "off", memory_share_bytes: 0 }), "");

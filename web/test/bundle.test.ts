@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
-import * as buffer from "node:buffer";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { firstPart, tar } from "../src/screens/new/bundle";
-
-// Node.js 18, which Debian 12 has, does not define File globally.
-const File = buffer.File as unknown as typeof globalThis.File;
+import { firstPart, tar } from "../src/screens/new/bundle.ts";
 
 test("tar extracts each file of a bundle", async () => {
   const files = { "a.ovf": "short", "Büro 1.vmdk": "x".repeat(512), [`${"long ".repeat(40)}.vmdk`]: "y".repeat(513), "empty.mf": "" };

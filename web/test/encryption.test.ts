@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Encryption, Vm } from "../src/api/schema";
-import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form";
-import { replicaRequirement, opening } from "../src/screens/shared/encryption";
+import type { Encryption, Vm } from "../src/api/schema.ts";
+import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form.ts";
+import { replicaRequirement, opening } from "../src/screens/shared/encryption.ts";
 
 test("a new VM uses the pool's default unless the user chooses otherwise", () => {
   const sent = (encrypted: boolean | undefined) =>

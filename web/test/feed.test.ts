@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readyFeed } from "../browser/scenes";
-import { changesText, feedState, knownFirst, offerOf, proposed, sealedWarning, unwrapped } from "../src/screens/releases/feed";
-import { named, poolOf } from "./pools";
+import { readyFeed } from "../browser/scenes.ts";
+import { changesText, feedState, knownFirst, offerOf, proposed, sealedWarning, unwrapped } from "../src/screens/releases/feed.ts";
+import { named, poolOf } from "./pools.ts";
 
 const feed = readyFeed();
 const failing = (code: string, state = "current") => ({ ...feed, state, error: { code, message: "" } });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_VM_FORM, demand } from "../src/screens/new/form";
+import { DEFAULT_VM_FORM, demand } from "../src/screens/new/form.ts";
 import {
   confirmedFirewall,
   firewallChanges,
@@ -9,7 +9,7 @@ import {
   reachedByText,
   reachesText,
   typedFirewall,
-} from "../src/screens/shared/firewall";
+} from "../src/screens/shared/firewall.ts";
 
 const confined = { id: "1", no_internet: true, outbound: ["192.168.1.50:9100"] };
 

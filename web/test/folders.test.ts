@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FOLDERS } from "../browser/app-status";
-import type { Backup } from "../src/api/schema";
-import { backupStates, diskFolder, itemFields, onDisk, readUrl, suggestedState, versionStates } from "../src/screens/app/states";
-import { type Entry, upgradeGains } from "../src/screens/app/status";
-import { recentJob } from "../src/screens/app/versions";
+import { FOLDERS } from "../browser/app-status.ts";
+import type { Backup } from "../src/api/schema.ts";
+import { backupStates, diskFolder, itemFields, onDisk, readUrl, suggestedState, versionStates } from "../src/screens/app/states.ts";
+import { type Entry, upgradeGains } from "../src/screens/app/status.ts";
+import { recentJob } from "../src/screens/app/versions.ts";
 
 const at = (day: number, hour: number) => new Date(2026, 2, day, hour).getTime();
 const NOW = at(10, 18);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { path } from "../src/api/client";
-import { ago, bytes, causeAndStep, duration, GIB, list, nextStep } from "../src/lib/format";
-import { href, parseRoute } from "../src/lib/route";
-import { search, vmText } from "../src/lib/search";
-import { troubleFirst, vmState } from "../src/lib/states";
-import { actor, failureText } from "../src/screens/activity/words";
-import { poolOf } from "./pools";
+import { path } from "../src/api/client.ts";
+import { ago, bytes, causeAndStep, duration, GIB, list, nextStep } from "../src/lib/format.ts";
+import { href, parseRoute } from "../src/lib/route.ts";
+import { search, vmText } from "../src/lib/search.ts";
+import { troubleFirst, vmState } from "../src/lib/states.ts";
+import { actor, failureText } from "../src/screens/activity/words.ts";
+import { poolOf } from "./pools.ts";
 
 test("sizes, times and lists", () => {
   assert.deepEqual([0, 1023, 1024, GIB - 1, 1.5 * GIB, 20.4 * GIB].map(bytes), ["0 B", "1023 B", "1 KiB", "1 GiB", "1.5 GiB", "20 GiB"]);

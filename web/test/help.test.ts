@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { helpFiles } from "../scripts/help.js";
+import { helpFiles } from "../scripts/help.ts";
 
 const files = helpFiles("../docs", "/assets/help.css");
 const pages = [...files].flatMap(([name, html]) => (typeof html === "string" ? [{ name, html }] : []));

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE, NOW, problem, type Scene, SCENES, step } from "../browser/scenes";
-import type { Machine, Problem, Task, Vm, WhatIf } from "../src/api/schema";
-import { troubleFirst } from "../src/lib/states";
-import { hostsOf, hostUrgency, vmUrgency } from "../src/screens/home/placement";
-import { allRisks } from "../src/screens/home/risks";
-import { isNewPool, repeatsStep, stepsDone } from "../src/screens/home/setup";
-import { poolStatus, summary } from "../src/screens/home/status";
-import { applyEvents, type Pool } from "../src/store/pool";
-import { named, poolOf } from "./pools";
+import { MINUTE, NOW, problem, type Scene, SCENES, step } from "../browser/scenes.ts";
+import type { Machine, Problem, Task, Vm, WhatIf } from "../src/api/schema.ts";
+import { troubleFirst } from "../src/lib/states.ts";
+import { hostsOf, hostUrgency, vmUrgency } from "../src/screens/home/placement.ts";
+import { allRisks } from "../src/screens/home/risks.ts";
+import { isNewPool, repeatsStep, stepsDone } from "../src/screens/home/setup.ts";
+import { poolStatus, summary } from "../src/screens/home/status.ts";
+import { applyEvents, type Pool } from "../src/store/pool.ts";
+import { named, poolOf } from "./pools.ts";
 
 type Change = (scene: Scene) => void;
 type Loss = WhatIf["nodes"][number];

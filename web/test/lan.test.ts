@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_IMPORT_FORM, formOf, optionsOf } from "../src/screens/new/importForm";
-import { lanChanges, readVlans, typedLan, vlanObstacle } from "../src/screens/shared/lan";
+import { DEFAULT_IMPORT_FORM, formOf, optionsOf } from "../src/screens/new/importForm.ts";
+import { lanChanges, readVlans, typedLan, vlanObstacle } from "../src/screens/shared/lan.ts";
 
 const tagged = { lan: true, vlan: 20 };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LINE_CHARACTERS_MAX, LineReader } from "../src/api/lines";
-import { seeded } from "./random";
+import { LINE_CHARACTERS_MAX, LineReader } from "../src/api/lines.ts";
+import { seeded } from "./random.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const PIECES = ["a", "\n", "\r", '"', "\\", "{", "}", "ü", "語", "😀", "\u2028", "\ufeff", "\0", "<b>"];
@@ -9,7 +9,7 @@ const PIECES = ["a", "\n", "\r", '"', "\\", "{", "}", "ü", "語", "😀", "\u20
 function readInPieces(bytes: Uint8Array, below: (limit: number) => number): object[] {
   const reader = new LineReader();
   const read: object[] = [];
-  for (let at = 0, size = 0; at < bytes.length; at += size) {
+  for (let at = 0, size: number; at < bytes.length; at += size) {
     size = below(below(4) === 0 ? 200 : 5);
     read.push(...reader.push(bytes.subarray(at, at + size)));
   }

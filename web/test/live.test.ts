@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { pool, watchPool } from "../src/store/live";
+import { pool, watchPool } from "../src/store/live.ts";
 
 function installPage(fetch: (url: string, options: { signal: AbortSignal }) => Promise<Response>): void {
   const window = new EventTarget();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { itemAfterKey, menuPosition } from "../src/ui/menu-rules";
+import { itemAfterKey, menuPosition } from "../src/ui/menu-rules.ts";
 
 test("a menu stays inside the window and never covers its button", () => {
   const view = { width: 390, height: 700 };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { step } from "../browser/scenes";
-import type { Step } from "../src/api/schema";
-import { messageOf } from "../src/lib/message";
-import { controlFor } from "../src/lib/steps";
-import { poolOf } from "./pools";
-import { seeded } from "./random";
+import { step } from "../browser/scenes.ts";
+import type { Step } from "../src/api/schema.ts";
+import { messageOf } from "../src/lib/message.ts";
+import { controlFor } from "../src/lib/steps.ts";
+import { poolOf } from "./pools.ts";
+import { seeded } from "./random.ts";
 
 const owner = { pool: poolOf("three"), may: { operate: true, own: true } };
 const prepared = (message: string, ...steps: Step[]) => messageOf(message, steps, (one) => controlFor(one, owner));

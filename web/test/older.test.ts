@@ -1,10 +1,10 @@
 // These messages come from 0.4.0-dev, and must not be changed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { step } from "../browser/scenes";
-import type { Status, Step } from "../src/api/schema";
-import { problemsOf, stepsOf } from "../src/lib/older";
-import { named, poolOf } from "./pools";
+import { step } from "../browser/scenes.ts";
+import type { Status, Step } from "../src/api/schema.ts";
+import { problemsOf, stepsOf } from "../src/lib/older.ts";
+import { named, poolOf } from "./pools.ts";
 
 const mixed = poolOf("three", ({ machines }) => (named(machines, "attic").features = ["move"]));
 const short = (one: Step | undefined) => one && [one.action, ...Object.values(one.arguments)].join(" ").trim();

@@ -2,7 +2,7 @@
 import { createConfig, lint } from "@redocly/openapi-core";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OPERATIONS, SPEC_FILE, violations } from "../openapi/spec";
+import { OPERATIONS, SPEC_FILE, violations } from "../openapi/spec.ts";
 
 // Errors are described by `default`, consoles answer with 101, and the socket's host really is localhost.
 const EXPECTED_WARNINGS = ["operation-4xx-response", "operation-2xx-response", "no-server-example.com"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { passkeyFailure } from "../src/api/passkey";
+import { passkeyFailure } from "../src/api/passkey.ts";
 
 test("a passkey's failure has the browser's error, and advises a retry only where that helps", () => {
   const text = (name: string) => passkeyFailure(new DOMException("no such suffix", name)).message;

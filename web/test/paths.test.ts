@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ANSWERS } from "../browser/answers";
-import { makeScene } from "../browser/scenes";
-import { anglesOf, bundle, describe, edgesOf, type PathRow, sitesOf } from "../src/screens/machines/paths";
+import { ANSWERS } from "../browser/answers.ts";
+import { makeScene } from "../browser/scenes.ts";
+import { anglesOf, bundle, describe, edgesOf, type PathRow, sitesOf } from "../src/screens/machines/paths.ts";
 
 test("a pair has one edge with the worse of its two paths, and a machine that is down has none", () => {
   const edges = edgesOf(makeScene("broken").machines, [

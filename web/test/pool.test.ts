@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PoolEvent, Task } from "../src/api/schema";
-import { replicaState } from "../src/lib/states";
-import { replicaAge, fate } from "../src/screens/vm/words";
-import { applyEvents, findVm, FINISHED_TASKS_MAX, HISTORY_MAX, type Pool, vmKey } from "../src/store/pool";
-import { named, poolOf } from "./pools";
-import { seeded } from "./random";
+import type { PoolEvent, Task } from "../src/api/schema.ts";
+import { replicaState } from "../src/lib/states.ts";
+import { replicaAge, fate } from "../src/screens/vm/words.ts";
+import { applyEvents, findVm, FINISHED_TASKS_MAX, HISTORY_MAX, type Pool, vmKey } from "../src/store/pool.ts";
+import { named, poolOf } from "./pools.ts";
+import { seeded } from "./random.ts";
 
 const apply = (pool: Pool, ...events: Omit<PoolEvent, "time_unix_ms">[]) =>
   applyEvents(

@@ -1,7 +1,7 @@
-import { firstEvents } from "../browser/answers";
-import { makeScene, type Scene, type SceneName } from "../browser/scenes";
-import type { PoolEvent } from "../src/api/schema";
-import { applyEvents, EMPTY_POOL, type Pool } from "../src/store/pool";
+import { firstEvents } from "../browser/answers.ts";
+import { makeScene, type Scene, type SceneName } from "../browser/scenes.ts";
+import type { PoolEvent } from "../src/api/schema.ts";
+import { applyEvents, EMPTY_POOL, type Pool } from "../src/store/pool.ts";
 
 /** Returns a scene of the stand-in as the web UI's state after the "synced" event. */
 export function poolOf(name: SceneName, change: (scene: Scene) => void = () => undefined): Pool {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { NOW, problem, type SceneName } from "../browser/scenes";
-import type { Problem } from "../src/api/schema";
-import { helpFiles } from "../scripts/help.js";
-import { byUrgency, firstRows, helpOf, subjectLink, urgentCount } from "../src/screens/problems/rows";
-import { updatesText } from "../src/screens/machines/updates";
-import { applyEvents } from "../src/store/pool";
-import { named, poolOf } from "./pools";
+import { NOW, problem, type SceneName } from "../browser/scenes.ts";
+import type { Problem } from "../src/api/schema.ts";
+import { helpFiles } from "../scripts/help.ts";
+import { byUrgency, firstRows, helpOf, subjectLink, urgentCount } from "../src/screens/problems/rows.ts";
+import { updatesText } from "../src/screens/machines/updates.ts";
+import { applyEvents } from "../src/store/pool.ts";
+import { named, poolOf } from "./pools.ts";
 
 const poolWith = (name: SceneName, ...problems: Problem[]) => applyEvents(poolOf(name), [{ type: "problems", time_unix_ms: 0, problems }]);
 

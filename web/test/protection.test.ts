@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { BackupProtection } from "../src/api/schema";
-import { hasLocks, lockText, protectionShown } from "../src/screens/backups/protection";
+import type { BackupProtection } from "../src/api/schema.ts";
+import { hasLocks, lockText, protectionShown } from "../src/screens/backups/protection.ts";
 
 const of = (kind: BackupProtection["kind"], reason = ""): BackupProtection => ({
   kind,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Backup, RestoreItem, Snapshot, Vm } from "../src/api/schema";
-import { outcome } from "../src/screens/backups/outcome";
-import { byDay, dayTitle, type Moment, shortened } from "../src/screens/recover/moments";
+import type { Backup, RestoreItem, Snapshot, Vm } from "../src/api/schema.ts";
+import { outcome } from "../src/screens/backups/outcome.ts";
+import { byDay, dayTitle, type Moment, shortened } from "../src/screens/recover/moments.ts";
 import {
   backupMoments,
   candidates,
@@ -11,8 +11,8 @@ import {
   startsByDefault,
   type StoredBackup,
   trashMoments,
-} from "../src/screens/recover/sources";
-import { poolOf } from "./pools";
+} from "../src/screens/recover/sources.ts";
+import { poolOf } from "./pools.ts";
 
 const HOUR_MS = 3_600_000;
 const at = (day: number, hour: number, minute = 0) => new Date(2026, 2, day, hour, minute).getTime();

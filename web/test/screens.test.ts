@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ApiError } from "../src/api/client";
-import type { Port, Problem, Vm } from "../src/api/schema";
-import { GIB, MIB } from "../src/lib/format";
-import { everyText, keepFor, keepsLess, otherDisks, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
-import { afterLog, codesOf, isLeaveKey, strokesOf, textChange, translate, withCtrl } from "../src/screens/console/keys";
-import { demand, DEFAULT_VM_FORM, readKeys } from "../src/screens/new/form";
-import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
-import { checkedName, freeName, namedImages, nameLike } from "../src/screens/shared/names";
-import { Once } from "../src/screens/shared/once";
-import { readSize, sizeChanges, typedSize } from "../src/screens/shared/sizes";
-import { systemOf } from "../src/screens/shared/systems";
-import { replicaAge, portEndpoints, stateNote } from "../src/screens/vm/words";
+import { ApiError } from "../src/api/client.ts";
+import type { Port, Problem, Vm } from "../src/api/schema.ts";
+import { GIB, MIB } from "../src/lib/format.ts";
+import { everyText, keepFor, keepsLess, otherDisks, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan.ts";
+import { afterLog, codesOf, isLeaveKey, strokesOf, textChange, translate, withCtrl } from "../src/screens/console/keys.ts";
+import { demand, DEFAULT_VM_FORM, readKeys } from "../src/screens/new/form.ts";
+import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel.ts";
+import { checkedName, freeName, namedImages, nameLike } from "../src/screens/shared/names.ts";
+import { Once } from "../src/screens/shared/once.ts";
+import { readSize, sizeChanges, typedSize } from "../src/screens/shared/sizes.ts";
+import { systemOf } from "../src/screens/shared/systems.ts";
+import { replicaAge, portEndpoints, stateNote } from "../src/screens/vm/words.ts";
 
 const asSent = (body: object) => JSON.parse(JSON.stringify(body)) as Record<string, unknown>;
 

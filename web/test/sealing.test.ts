@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Device, Machine, Sealing, Vm } from "../src/api/schema";
-import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form";
-import { canAccept, deviceRows, isLastOwner, noAuthority, phraseMachines, releaseRows, sealState } from "../src/screens/shared/sealing";
+import type { Device, Machine, Sealing, Vm } from "../src/api/schema.ts";
+import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form.ts";
+import { canAccept, deviceRows, isLastOwner, noAuthority, phraseMachines, releaseRows, sealState } from "../src/screens/shared/sealing.ts";
 
 const seal = (state: NonNullable<Machine["sealing"]>["state"], pinned = true) => ({
   state,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import type { Person } from "../src/api/schema";
-import { DESTINATIONS, findResults } from "../src/screens/search/results";
-import { poolOf } from "./pools";
+import type { Person } from "../src/api/schema.ts";
+import { DESTINATIONS, findResults } from "../src/screens/search/results.ts";
+import { poolOf } from "./pools.ts";
 
 const pool = poolOf("three");
 const people = [{ id: "5f", name: "Änna Web", vms: [] }] as unknown as Person[];

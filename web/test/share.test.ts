@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shareLocation } from "../src/screens/backups/share";
+import { shareLocation } from "../src/screens/backups/share.ts";
 
 test("only the URL of a new share is decoded", () => {
   assert.equal(shareLocation(" smb://nas/Office%20Backup/B%C3%BCro", false), "smb://nas/Office Backup/Büro");

@@ -1,9 +1,9 @@
 // The stand-in's responses must conform to openapi.yaml.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ANSWERS, firstEvents } from "../browser/answers";
-import { makeScene } from "../browser/scenes";
-import { violations } from "../openapi/spec";
+import { ANSWERS, firstEvents } from "../browser/answers.ts";
+import { makeScene } from "../browser/scenes.ts";
+import { violations } from "../openapi/spec.ts";
 
 const scenes = [makeScene("empty"), makeScene("three"), makeScene("broken")];
 

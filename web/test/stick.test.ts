@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
-import { mistakeIn, NO_SETTINGS, type Settings, stickFile } from "../src/screens/machines/stick";
-import { seeded } from "./random";
+import { mistakeIn, NO_SETTINGS, type Settings, stickFile } from "../src/screens/machines/stick.ts";
+import { seeded } from "./random.ts";
 
 const PPN = `${process.env["PPN_BIN"] ?? "../build/release/bin"}/ppn`;
 const INVITE =

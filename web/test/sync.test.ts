@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Vm } from "../src/api/schema";
-import { replicaState, vmState } from "../src/lib/states";
-import { type AppStatus, flushing, partOf } from "../src/screens/app/status";
-import { replicaAge, mayRetrySync, syncState } from "../src/screens/vm/words";
+import type { Vm } from "../src/api/schema.ts";
+import { replicaState, vmState } from "../src/lib/states.ts";
+import { type AppStatus, flushing, partOf } from "../src/screens/app/status.ts";
+import { replicaAge, mayRetrySync, syncState } from "../src/screens/vm/words.ts";
 
 const books = {
   name: "books",

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import type { Vm } from "../src/api/schema";
-import { href, parseRoute } from "../src/lib/route";
-import { reached, whyNotRestart, whyNotStop } from "../src/screens/vms/power";
-import { BULK_ROUTES, limiter, type Outcome, summary } from "../src/table/batch";
-import { arrange, choose, formatView, isFiltered, optionsOf, parseView, type Rules, sortedBy, unfiltered } from "../src/table/view";
-import { seeded } from "./random";
+import type { Vm } from "../src/api/schema.ts";
+import { href, parseRoute } from "../src/lib/route.ts";
+import { reached, whyNotRestart, whyNotStop } from "../src/screens/vms/power.ts";
+import { BULK_ROUTES, limiter, type Outcome, summary } from "../src/table/batch.ts";
+import { arrange, choose, formatView, isFiltered, optionsOf, parseView, type Rules, sortedBy, unfiltered } from "../src/table/view.ts";
+import { seeded } from "./random.ts";
 
 interface Row {
   name: string;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Vm } from "../src/api/schema";
-import { search, vmText } from "../src/lib/search";
-import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form";
+import type { Vm } from "../src/api/schema.ts";
+import { search, vmText } from "../src/lib/search.ts";
+import { demand, DEFAULT_VM_FORM } from "../src/screens/new/form.ts";
 
 const plain: Vm = { id: "1", name: "plain", node: "attic", state: "running", request_id: "1", memory_bytes: 1 };
 const vms = [plain, { ...plain, name: "web", tags: ["shop", "test"] }, { ...plain, name: "db", tags: ["eshop", "test"] }];

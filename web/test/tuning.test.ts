@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_VM_FORM, demand } from "../src/screens/new/form";
-import { ioLimitsText, tuningChanges, typedTuning } from "../src/screens/shared/tuning";
+import { DEFAULT_VM_FORM, demand } from "../src/screens/new/form.ts";
+import { ioLimitsText, tuningChanges, typedTuning } from "../src/screens/shared/tuning.ts";
 
 test("only edited values are sent, and an empty field removes a limit", () => {
   const vm = { priority: 5, io_limit_bytes_per_s: 10_000_000, iops_limit: 100 };

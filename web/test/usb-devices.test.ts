@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { UsbDevice, Vm } from "../src/api/schema";
-import { usbDetails, usbKey, usbObstacle, usbState } from "../src/screens/vm/usb";
+import type { UsbDevice, Vm } from "../src/api/schema.ts";
+import { usbDetails, usbKey, usbObstacle, usbState } from "../src/screens/vm/usb.ts";
 
 const vm: Vm = { id: "1", name: "books", node: "attic", state: "running", request_id: "1", memory_bytes: 1 };
 const dongle: UsbDevice = { id: "0529:0001", name: "Sentinel HL", serial: "", port: "", node: "attic", state: "attached" };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { UsbDisk } from "../src/api/schema";
-import { backupDisks, chosenDisk, contentText, diskTitle, eraseConfirmed, obstacle, usablePath } from "../src/screens/backups/usb";
+import type { UsbDisk } from "../src/api/schema.ts";
+import { backupDisks, chosenDisk, contentText, diskTitle, eraseConfirmed, obstacle, usablePath } from "../src/screens/backups/usb.ts";
 
 const boot = { size_bytes: 2, type: "vfat", label: "EFI", path: "/media/ppn-usb/1a2b3c4d/ppn" };
 const data = { size_bytes: 998, type: "ntfs", label: "", path: "" };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseRoute } from "../src/lib/route";
-import { tabOf, vmTabs } from "../src/screens/vm/sections";
+import { parseRoute } from "../src/lib/route.ts";
+import { tabOf, vmTabs } from "../src/screens/vm/sections.ts";
 
 const [plain, app, share] = [{}, { app: "compose" }, { app: "files", app_url: "\\\\files" }];
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Vm } from "../src/api/schema";
-import { pendingDevices, stageChoices, virtioNote } from "../src/screens/vm/windows";
+import type { Vm } from "../src/api/schema.ts";
+import { pendingDevices, stageChoices, virtioNote } from "../src/screens/vm/windows.ts";
 
 const office = (fields: Partial<Vm>) => ({ name: "office", windows: true, ...fields }) as Vm;
 const stages = (fields: Partial<Vm>) => stageChoices(office(fields)).map(([stage]) => stage);

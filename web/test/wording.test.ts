@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { problem, step } from "../browser/scenes";
-import type { DiskSpace, Finding, Problem, Step } from "../src/api/schema";
-import { GIB } from "../src/lib/format";
-import { problemOfFinding, type Shown } from "../src/lib/older";
-import { TEXTS } from "../src/screens/problems/texts";
-import { DRASTIC, placeholders, textOf, UNKNOWN, wordingOf } from "../src/screens/problems/wording";
-import { poolOf } from "./pools";
+import { problem, step } from "../browser/scenes.ts";
+import type { DiskSpace, Finding, Problem, Step } from "../src/api/schema.ts";
+import { GIB } from "../src/lib/format.ts";
+import { problemOfFinding, type Shown } from "../src/lib/older.ts";
+import { TEXTS } from "../src/screens/problems/texts/index.ts";
+import { DRASTIC, placeholders, textOf, UNKNOWN, wordingOf } from "../src/screens/problems/wording.ts";
+import { poolOf } from "./pools.ts";
 
 const owner = { pool: poolOf("three"), may: { operate: true, own: true } };
 const source = (file: string) => readFileSync(`../src/${file}`, "utf8");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { zoneOptions, zoneWithTime } from "../src/lib/zones";
+import { zoneOptions, zoneWithTime } from "../src/lib/zones.ts";
 
 test("the pool's zone and the browser's come first, each once, and the empty choice comes last", () => {
   const names = (current: string) => zoneOptions(current, "Asia/Calcutta", ["America/New_York", "Asia/Calcutta"]).map(([name]) => name);

@@ -1,23 +1,22 @@
 // Sends requests to ppn-web, which forwards those under /v1 to the daemon. Every failure is thrown as an ApiError.
-import { newId } from "../lib/id";
-import { LineReader } from "./lines";
-import { sign } from "./passkey";
-import type { Advice, Answer, Failure, Step, Task } from "./schema";
+import { newId } from "../lib/id.ts";
+import { LineReader } from "./lines.ts";
+import { sign } from "./passkey.ts";
+import type { Advice, Answer, Failure, Step, Task } from "./schema.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
 export class ApiError extends Error implements Failure {
+  readonly code: string;
+  readonly status: number;
   readonly next?: Step;
   readonly other?: Step;
 
   /** `status` is 0 if there was no response, or if the error arrived inside a stream. */
-  constructor(
-    readonly code: string,
-    message: string,
-    readonly status = 0,
-    advice: Advice = {},
-  ) {
+  constructor(code: string, message: string, status = 0, advice: Advice = {}) {
     super(message);
+    this.code = code;
+    this.status = status;
     this.next = advice.next;
     this.other = advice.other;
   }

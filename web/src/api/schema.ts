@@ -1,4 +1,4 @@
-// The API's types, which scripts/types.js generates from docs/reference/openapi.yaml. This file only adds names for them.
+// The API's types, which scripts/types.ts generates from docs/reference/openapi.yaml. This file only adds names for them.
 import type * as api from "#openapi";
 
 export type * from "#openapi";

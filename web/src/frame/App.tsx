@@ -1,21 +1,21 @@
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { useCell } from "../lib/cell";
-import { clock, dateTime } from "../lib/format";
-import { displayName } from "../lib/names";
-import { href, useRoute } from "../lib/route";
-import { urgentCount } from "../screens/problems/rows";
-import { Mine } from "../screens/person/Mine";
-import { GlobalSearch } from "../screens/search/GlobalSearch";
-import { isShare } from "../screens/shared/apps";
-import { useLink, usePool, watchPool } from "../store/live";
-import { findVm, type Pool } from "../store/pool";
-import { login, useSession } from "../store/session";
-import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui";
-import { Toasts } from "../ui/Toasts";
-import { Door, Refused } from "./Door";
-import { PasskeyNote } from "./PasskeyNote";
-import { Screen } from "./screens";
-import { StepDialog } from "./StepDialog";
+import { useCell } from "../lib/cell.ts";
+import { clock, dateTime } from "../lib/format.ts";
+import { displayName } from "../lib/names.ts";
+import { href, useRoute } from "../lib/route.ts";
+import { urgentCount } from "../screens/problems/rows.ts";
+import { Mine } from "../screens/person/Mine.tsx";
+import { GlobalSearch } from "../screens/search/GlobalSearch.tsx";
+import { isShare } from "../screens/shared/apps.ts";
+import { useLink, usePool, watchPool } from "../store/live.ts";
+import { findVm, type Pool } from "../store/pool.ts";
+import { login, useSession } from "../store/session.ts";
+import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui/index.ts";
+import { Toasts } from "../ui/Toasts.tsx";
+import { Door, Refused } from "./Door.tsx";
+import { PasskeyNote } from "./PasskeyNote.tsx";
+import { Screen } from "./screens.tsx";
+import { StepDialog } from "./StepDialog.tsx";
 
 const SCREENS: [first: string, text: string, icon: IconName, help: string][] = [
   ["", "Home", "home", "manual/office"],

@@ -1,8 +1,8 @@
 // The screen for a user who is not signed in, which explains why and what to do.
 import type { ComponentChildren } from "preact";
-import { Trust } from "../screens/shared/Trust";
-import { type Login, logIn } from "../store/session";
-import { Button, Copy, LinkButton, Prose } from "../ui";
+import { Trust } from "../screens/shared/Trust.tsx";
+import { type Login, logIn } from "../store/session.ts";
+import { Button, Copy, LinkButton, Prose } from "../ui/index.ts";
 
 export function Door({ title, children }: { title: string; children: ComponentChildren }) {
   return (

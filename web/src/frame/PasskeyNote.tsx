@@ -1,11 +1,11 @@
-import { request } from "../api/client";
-import { create } from "../api/passkey";
-import type { Answer } from "../api/schema";
-import { href } from "../lib/route";
-import { useGet } from "../store/hooks";
-import { usePool } from "../store/live";
-import { useMay, useSession } from "../store/session";
-import { Button, Note, toast } from "../ui";
+import { request } from "../api/client.ts";
+import { create } from "../api/passkey.ts";
+import type { Answer } from "../api/schema.ts";
+import { href } from "../lib/route.ts";
+import { useGet } from "../store/hooks.ts";
+import { usePool } from "../store/live.ts";
+import { useMay, useSession } from "../store/session.ts";
+import { Button, Note, toast } from "../ui/index.ts";
 
 /** Prompts the owner to switch this device to HTTPS, and then to create a passkey. */
 export function PasskeyNote() {

@@ -1,30 +1,30 @@
 // Shows the dialog for a suggested step when its button is pressed.
 import { useState } from "preact/hooks";
-import { useCell } from "../lib/cell";
-import type { Opening } from "../lib/steps";
-import { AddressDialog } from "../screens/machines/AddressDialog";
-import { DrainDialog } from "../screens/machines/DrainDialog";
-import { AdmitDialog, InviteDialog } from "../screens/machines/Joining";
-import { JournalDialog } from "../screens/machines/JournalDialog";
-import { LockedDiskDialog } from "../screens/machines/LockedDiskDialog";
-import { RebootDialog } from "../screens/machines/RebootDialog";
-import { RevokeDialog } from "../screens/machines/RevokeDialog";
-import { RightsDialog } from "../screens/machines/RightsDialog";
-import { SelftestDialog } from "../screens/machines/SelftestDialog";
-import { FailoverDialog } from "../screens/machines/FailoverDialog";
-import { UnlockDialog } from "../screens/machines/UnlockDialog";
-import { TimeZoneDialog } from "../screens/settings/TimeZone";
-import { StartAnyway, StartFromReplica } from "../screens/vm/Corrupt";
-import { CreateReplicas } from "../screens/vm/CreateReplicas";
-import { RemoveReplica } from "../screens/vm/Rewound";
-import { GrowDisk } from "../screens/vm/DiskSpaceCard";
-import { Thaw } from "../screens/vm/State";
-import { SyncDialog } from "../screens/vm/Sync";
-import { VlansDialog } from "../screens/machines/VlansDialog";
-import { pool } from "../store/live";
-import { findVm } from "../store/pool";
-import { Dialog } from "../ui";
-import { opened } from "../ui/Advice";
+import { useCell } from "../lib/cell.ts";
+import type { Opening } from "../lib/steps.ts";
+import { AddressDialog } from "../screens/machines/AddressDialog.tsx";
+import { DrainDialog } from "../screens/machines/DrainDialog.tsx";
+import { AdmitDialog, InviteDialog } from "../screens/machines/Joining.tsx";
+import { JournalDialog } from "../screens/machines/JournalDialog.tsx";
+import { LockedDiskDialog } from "../screens/machines/LockedDiskDialog.tsx";
+import { RebootDialog } from "../screens/machines/RebootDialog.tsx";
+import { RevokeDialog } from "../screens/machines/RevokeDialog.tsx";
+import { RightsDialog } from "../screens/machines/RightsDialog.tsx";
+import { SelftestDialog } from "../screens/machines/SelftestDialog.tsx";
+import { FailoverDialog } from "../screens/machines/FailoverDialog.tsx";
+import { UnlockDialog } from "../screens/machines/UnlockDialog.tsx";
+import { TimeZoneDialog } from "../screens/settings/TimeZone.tsx";
+import { StartAnyway, StartFromReplica } from "../screens/vm/Corrupt.tsx";
+import { CreateReplicas } from "../screens/vm/CreateReplicas.tsx";
+import { RemoveReplica } from "../screens/vm/Rewound.tsx";
+import { GrowDisk } from "../screens/vm/DiskSpaceCard.tsx";
+import { Thaw } from "../screens/vm/State.tsx";
+import { SyncDialog } from "../screens/vm/Sync.tsx";
+import { VlansDialog } from "../screens/machines/VlansDialog.tsx";
+import { pool } from "../store/live.ts";
+import { findVm } from "../store/pool.ts";
+import { Dialog } from "../ui/index.ts";
+import { opened } from "../ui/Advice.tsx";
 
 const OF_MACHINE = {
   address: AddressDialog,

@@ -1,18 +1,18 @@
 // Selects the screen for the first part of a route, and passes it the remaining parts.
-import { href } from "../lib/route";
-import { Activity } from "../screens/activity/Activity";
-import { SharedFolders } from "../screens/app/SharedFolders";
-import { Backups } from "../screens/backups/Backups";
-import { Home } from "../screens/home/Home";
-import { Machines } from "../screens/machines/Machines";
-import { ChangeApp } from "../screens/new/NewApp";
-import { NewVm } from "../screens/new/NewVm";
-import { People } from "../screens/people/People";
-import { Recover } from "../screens/recover/Recover";
-import { Settings } from "../screens/settings/Settings";
-import { VmScreen } from "../screens/vm/VmScreen";
-import { VmList } from "../screens/vms/VmList";
-import { Empty, LinkButton, Page } from "../ui";
+import { href } from "../lib/route.ts";
+import { Activity } from "../screens/activity/Activity.tsx";
+import { SharedFolders } from "../screens/app/SharedFolders.tsx";
+import { Backups } from "../screens/backups/Backups.tsx";
+import { Home } from "../screens/home/Home.tsx";
+import { Machines } from "../screens/machines/Machines.tsx";
+import { ChangeApp } from "../screens/new/NewApp.tsx";
+import { NewVm } from "../screens/new/NewVm.tsx";
+import { People } from "../screens/people/People.tsx";
+import { Recover } from "../screens/recover/Recover.tsx";
+import { Settings } from "../screens/settings/Settings.tsx";
+import { VmScreen } from "../screens/vm/VmScreen.tsx";
+import { VmList } from "../screens/vms/VmList.tsx";
+import { Empty, LinkButton, Page } from "../ui/index.ts";
 
 export function Screen({ route: [first, ...route] }: { route: string[] }) {
   switch (first) {

@@ -3,7 +3,11 @@ import { useLayoutEffect, useState } from "preact/hooks";
 /** A value that components can watch. */
 export class Cell<T> {
   private readonly watchers = new Set<() => void>();
-  constructor(private current: T) {}
+  private current: T;
+
+  constructor(current: T) {
+    this.current = current;
+  }
 
   get value(): T {
     return this.current;

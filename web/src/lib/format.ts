@@ -1,5 +1,5 @@
 // Formats numbers, times and lists for display.
-import type { Failure } from "../api/schema";
+import type { Failure } from "../api/schema.ts";
 
 export const MIB = 2 ** 20;
 export const GIB = 2 ** 30;

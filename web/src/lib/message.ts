@@ -1,6 +1,6 @@
 // Prepares a message that the daemon wrote for a terminal. Controls follow the message, and never take a command's place in it. Pure.
-import type { Step } from "../api/schema";
-import type { StepControl } from "./steps";
+import type { Step } from "../api/schema.ts";
+import type { StepControl } from "./steps.ts";
 
 /** Marks a command's position while the text around it is examined. It is a private-use character, and removed from messages. */
 const MARK = "\ue000";

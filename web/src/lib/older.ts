@@ -1,7 +1,7 @@
 // Extracts steps from the messages of nodes without the "problems" feature. No other file parses messages. Pure.
-import type { Advice, Alarm, Finding, Machine, Problem, Status, Step } from "../api/schema";
-import type { Pool } from "../store/pool";
-import { sentenceStart } from "./format";
+import type { Advice, Alarm, Finding, Machine, Problem, Status, Step } from "../api/schema.ts";
+import type { Pool } from "../store/pool.ts";
+import { sentenceStart } from "./format.ts";
 
 /** `withoutData` marks a problem from a node that sends only its sentences, so that the web UI cannot fill in its own text. */
 export type Shown = Problem & { withoutData?: boolean };

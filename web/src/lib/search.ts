@@ -1,6 +1,6 @@
-import type { Vm } from "../api/schema";
-import { displayName } from "./names";
-import { replicaState, vmInTrouble, vmState } from "./states";
+import type { Vm } from "../api/schema.ts";
+import { displayName } from "./names.ts";
+import { replicaState, vmInTrouble, vmState } from "./states.ts";
 
 /** The search term that finds all VMs that need attention. */
 export const TROUBLE = "trouble";

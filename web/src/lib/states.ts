@@ -1,6 +1,6 @@
 // The label and colour for each state, shared by all screens.
-import type { Machine, Vm } from "../api/schema";
-import { capital } from "./format";
+import type { Machine, Vm } from "../api/schema.ts";
+import { capital } from "./format.ts";
 
 export type Tone = "good" | "warn" | "bad" | "busy" | "quiet";
 export interface Shown {

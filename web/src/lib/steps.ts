@@ -1,10 +1,10 @@
 // Maps each step that the daemon suggests (src/base/steps.def) to a control in the web UI. Pure.
-import type { Problem, Step } from "../api/schema";
-import { findVm, type Pool } from "../store/pool";
-import type { May } from "../store/session";
-import { capital } from "./format";
-import { displayName } from "./names";
-import { href } from "./route";
+import type { Problem, Step } from "../api/schema.ts";
+import { findVm, type Pool } from "../store/pool.ts";
+import type { May } from "../store/session.ts";
+import { capital } from "./format.ts";
+import { displayName } from "./names.ts";
+import { href } from "./route.ts";
 
 export type DialogName =
   | "address"

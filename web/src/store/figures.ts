@@ -1,7 +1,7 @@
 import { useMemo } from "preact/hooks";
-import type { Answer, Latest } from "../api/schema";
-import { useGet, useTick } from "./hooks";
-import { usePool } from "./live";
+import type { Answer, Latest } from "../api/schema.ts";
+import { useGet, useTick } from "./hooks.ts";
+import { usePool } from "./live.ts";
 
 /** Returns the latest figures, keyed by machine or VM ID. No event reports them, so they are polled, less often in a large pool. */
 export function useFigures(): ReadonlyMap<string, Latest> {

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type ApiError, request, toError } from "../api/client";
-import { now, useLink } from "./live";
+import { type ApiError, request, toError } from "../api/client.ts";
+import { now, useLink } from "./live.ts";
 
 export interface Loaded<T> {
   /** The last successful result. It is kept while a newer request is pending, and if that request fails. */

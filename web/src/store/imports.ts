@@ -1,8 +1,8 @@
 // The imports of this device. The tab does the upload, and ppn-web does the rest, so neither depends on a dialog or a screen.
-import { ApiError, path, request, toError, upload } from "../api/client";
-import type { Failure } from "../api/schema";
-import { Cell } from "../lib/cell";
-import { newId } from "../lib/id";
+import { ApiError, path, request, toError, upload } from "../api/client.ts";
+import type { Failure } from "../api/schema.ts";
+import { Cell } from "../lib/cell.ts";
+import { newId } from "../lib/id.ts";
 
 /** An entry of /web/imports, which is a route of ppn-web and not of the API. */
 export interface ImportJob {

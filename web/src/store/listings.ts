@@ -1,5 +1,5 @@
 // Combines the VMs that each machine lists into the pool's list of VMs. Pure.
-import type { Machine, Vm } from "../api/schema";
+import type { Machine, Vm } from "../api/schema.ts";
 
 /** Keyed by VM and machine, with the most recently updated entry last. After a move or a failover, two machines list the same VM. */
 export type Listings = ReadonlyMap<string, Vm>;

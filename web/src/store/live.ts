@@ -1,8 +1,8 @@
 // Keeps the pool's state up to date from /v1/events, and reconnects automatically.
-import { ask, readLines, send, toError } from "../api/client";
-import type { PoolEvent } from "../api/schema";
-import { Cell, useCell } from "../lib/cell";
-import { applyEvents, EMPTY_POOL, type Pool } from "./pool";
+import { ask, readLines, send, toError } from "../api/client.ts";
+import type { PoolEvent } from "../api/schema.ts";
+import { Cell, useCell } from "../lib/cell.ts";
+import { applyEvents, EMPTY_POOL, type Pool } from "./pool.ts";
 
 export interface Link {
   /** While the link is stale, the pool is shown as it was at `heardUnixMs`. */

@@ -1,6 +1,6 @@
 // The pool's state, built from events. Pure.
-import type { HistoryEntry, Join, Machine, PoolEvent, Status, Task, Vm, WhatIf } from "../api/schema";
-import { deadOf, isTrashed, listingKey, type Listings, resolve } from "./listings";
+import type { HistoryEntry, Join, Machine, PoolEvent, Status, Task, Vm, WhatIf } from "../api/schema.ts";
+import { deadOf, isTrashed, listingKey, type Listings, resolve } from "./listings.ts";
 
 export const FINISHED_TASKS_MAX = 200;
 export const HISTORY_MAX = 500;

@@ -1,6 +1,6 @@
 // Signs in. A sign-in link contains a single-use code, and a device is identified by its address.
-import { request, setToken, toError } from "../api/client";
-import { Cell, useCell } from "../lib/cell";
+import { request, setToken, toError } from "../api/client.ts";
+import { Cell, useCell } from "../lib/cell.ts";
 
 /** The answer of /web/session, which is a route of ppn-web and not of the API. */
 export interface Session {

@@ -1,11 +1,11 @@
 // Confirms a bulk action, runs it, and reports the result for each row.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { toError } from "../api/client";
-import { count, list } from "../lib/format";
-import type { Shown } from "../lib/states";
-import { Badge, Button, Dialog, FormDialog, type IconName, Note, Prose, toast } from "../ui";
-import { type Outcome, summary } from "./batch";
+import { toError } from "../api/client.ts";
+import { count, list } from "../lib/format.ts";
+import type { Shown } from "../lib/states.ts";
+import { Badge, Button, Dialog, FormDialog, type IconName, Note, Prose, toast } from "../ui/index.ts";
+import { type Outcome, summary } from "./batch.ts";
 
 const NAMES_MAX = 12;
 

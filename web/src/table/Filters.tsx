@@ -1,8 +1,8 @@
 // The search field and the filters above a table.
 import { useRef } from "preact/hooks";
-import { count } from "../lib/format";
-import { Button, Search } from "../ui";
-import { choose, chosenOf, type Filter, isFiltered, optionsOf, type Rules, unfiltered, type View } from "./view";
+import { count } from "../lib/format.ts";
+import { Button, Search } from "../ui/index.ts";
+import { choose, chosenOf, type Filter, isFiltered, optionsOf, type Rules, unfiltered, type View } from "./view.ts";
 
 /** A shorter list can be read at a glance, so it has no search field and no menus. */
 const CONTROLS_FROM = 6;

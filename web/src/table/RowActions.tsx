@@ -1,7 +1,7 @@
 // A row's buttons and menu, and the dialogs that they open.
 import type { ComponentChildren } from "preact";
-import { Button, LinkButton } from "../ui";
-import { Menu, type MenuItem } from "../ui/Menu";
+import { Button, LinkButton } from "../ui/index.ts";
+import { Menu, type MenuItem } from "../ui/Menu.tsx";
 
 export interface RowAction extends MenuItem {
   /** Shows the action as a button instead of in the row's menu. This is its name for screen readers, such as "Remove laptop". */

@@ -1,7 +1,7 @@
 // Selects rows, and offers the bulk actions for them.
 import { useState } from "preact/hooks";
-import { Button } from "../ui";
-import { type BulkAction, BulkDialog } from "./BulkDialog";
+import { Button } from "../ui/index.ts";
+import { type BulkAction, BulkDialog } from "./BulkDialog.tsx";
 
 export interface Selection<T> {
   /** Only rows that pass the filters count, so that an action never affects a row that the filters hide. */

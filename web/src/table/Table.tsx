@@ -1,14 +1,14 @@
 // The table that all lists share. A screen can have one, because its filters and its order are kept in the screen's URL.
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { count } from "../lib/format";
-import { useRouteQuery } from "../lib/route";
-import { Button, Icon } from "../ui";
-import type { BulkAction } from "./BulkDialog";
-import { Filters } from "./Filters";
-import { offered, type RowAction, RowActions, type RowEntries } from "./RowActions";
-import { BulkBar, moveBetweenTicks, type Selection, Tick, useSelection } from "./Selection";
-import { arrange, directionOf, formatView, parseView, type Rules, type Sortable, sortedBy, type View } from "./view";
+import { count } from "../lib/format.ts";
+import { useRouteQuery } from "../lib/route.ts";
+import { Button, Icon } from "../ui/index.ts";
+import type { BulkAction } from "./BulkDialog.tsx";
+import { Filters } from "./Filters.tsx";
+import { offered, type RowAction, RowActions, type RowEntries } from "./RowActions.tsx";
+import { BulkBar, moveBetweenTicks, type Selection, Tick, useSelection } from "./Selection.tsx";
+import { arrange, directionOf, formatView, parseView, type Rules, type Sortable, sortedBy, type View } from "./view.ts";
 import "./table.css";
 
 /** The number of rows that are drawn at first, and that "Show more" adds. */

@@ -1,6 +1,6 @@
 // The rules for running one action on many rows. Pure.
-import type { Failure } from "../api/schema";
-import type { Tone } from "../lib/states";
+import type { Failure } from "../api/schema.ts";
+import type { Tone } from "../lib/states.ts";
 
 /**
  * The only routes that a bulk action may post to. Each is marked `.no_passkey` and HARMLESS in its routes.def, so it neither prompts

@@ -1,10 +1,10 @@
 // Sends the requests of bulk actions, and waits for their results. Waiting uses the pool's events, so it holds no connection open.
-import { ApiError, followTask, path, request, toError } from "../api/client";
-import type { Answer, Task } from "../api/schema";
-import { newId } from "../lib/id";
-import { pool } from "../store/live";
-import type { Pool } from "../store/pool";
-import { BULK_REQUESTS_MAX, type BulkRoute, limiter } from "./batch";
+import { ApiError, followTask, path, request, toError } from "../api/client.ts";
+import type { Answer, Task } from "../api/schema.ts";
+import { newId } from "../lib/id.ts";
+import { pool } from "../store/live.ts";
+import type { Pool } from "../store/pool.ts";
+import { BULK_REQUESTS_MAX, type BulkRoute, limiter } from "./batch.ts";
 
 /** An event can be missed while a connection is down, so a task that has not been reported as finished is fetched at this interval. */
 const TASK_CHECK_MS = 60_000;

@@ -1,5 +1,5 @@
 // Decides which rows of a table are shown, and in what order. Pure.
-import { search } from "../lib/search";
+import { search } from "../lib/search.ts";
 
 /** The user's choices, which are kept in the URL: "q=web&sort=-machine&state=Running&tag=shop&tag=test". */
 export interface View {

@@ -1,12 +1,12 @@
 // Renders the daemon's messages, followed by the steps that they suggest.
-import type { Advice, Problem } from "../api/schema";
-import { Cell } from "../lib/cell";
-import { messageOf } from "../lib/message";
-import { stepsOf } from "../lib/older";
-import { parseRoute } from "../lib/route";
-import { controlFor, isButton, type Opening, type Reader, type StepControl } from "../lib/steps";
-import { usePool } from "../store/live";
-import { useMay } from "../store/session";
+import type { Advice, Problem } from "../api/schema.ts";
+import { Cell } from "../lib/cell.ts";
+import { messageOf } from "../lib/message.ts";
+import { stepsOf } from "../lib/older.ts";
+import { parseRoute } from "../lib/route.ts";
+import { controlFor, isButton, type Opening, type Reader, type StepControl } from "../lib/steps.ts";
+import { usePool } from "../store/live.ts";
+import { useMay } from "../store/session.ts";
 
 /** The dialog that a step's button has opened. The frame renders it, because the button may disappear while it is open. */
 export const opened = new Cell<Opening | undefined>(undefined);

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { toError } from "../api/client";
-import { Icon, type IconName } from "./Icon";
-import { toast } from "./Toasts";
+import { toError } from "../api/client.ts";
+import { Icon, type IconName } from "./Icon.tsx";
+import { toast } from "./Toasts.tsx";
 
 interface Appearance {
   kind?: "primary" | "plain" | "quiet" | "danger";

@@ -1,5 +1,5 @@
 import { useRef, useState } from "preact/hooks";
-import { Button } from "./Button";
+import { Button } from "./Button.tsx";
 
 /** A command or an address, with a button that copies it. */
 export function Copy({ text, what }: { text: string; what: string }) {

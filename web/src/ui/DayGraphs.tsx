@@ -1,14 +1,14 @@
 import { useMemo, useState } from "preact/hooks";
-import type { Day, MachineFigures } from "../api/schema";
-import { bytes, percent, rate } from "../lib/format";
-import { useGet, useTick } from "../store/hooks";
-import { Button } from "./Button";
-import { Card, Loading } from "./Layout";
-import { lazy } from "./lazy";
-import { ErrorNote } from "./Note";
-import type { GraphProps } from "./Plot";
+import type { Day, MachineFigures } from "../api/schema.ts";
+import { bytes, percent, rate } from "../lib/format.ts";
+import { useGet, useTick } from "../store/hooks.ts";
+import { Button } from "./Button.tsx";
+import { Card, Loading } from "./Layout.tsx";
+import { lazy } from "./lazy.tsx";
+import { ErrorNote } from "./Note.tsx";
+import type { GraphProps } from "./Plot.tsx";
 
-export const Graph = lazy(async () => (await import("./Plot")).Plot);
+export const Graph = lazy(async () => (await import("./Plot.tsx")).Plot);
 
 const MINUTES_MIN = 30;
 

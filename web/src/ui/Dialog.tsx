@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
-import { toError } from "../api/client";
-import { useAction } from "../store/hooks";
-import { Button } from "./Button";
-import { ErrorNote } from "./Note";
-import { toast } from "./Toasts";
+import { toError } from "../api/client.ts";
+import { useAction } from "../store/hooks.ts";
+import { Button } from "./Button.tsx";
+import { ErrorNote } from "./Note.tsx";
+import { toast } from "./Toasts.tsx";
 
 interface DialogProps {
   title: string;

@@ -1,10 +1,10 @@
 // A menu button, as in the WAI-ARIA Authoring Practices.
 import { Fragment } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { toError } from "../api/client";
-import { Icon, type IconName } from "./Icon";
-import { toast } from "./Toasts";
-import { itemAfterKey, menuPosition } from "./menu-rules";
+import { toError } from "../api/client.ts";
+import { Icon, type IconName } from "./Icon.tsx";
+import { toast } from "./Toasts.tsx";
+import { itemAfterKey, menuPosition } from "./menu-rules.ts";
 
 export interface MenuItem {
   text: string;

@@ -1,7 +1,7 @@
-import type { Task } from "../api/schema";
-import { bytes, duration } from "../lib/format";
-import type { Shown, Tone } from "../lib/states";
-import { Prose } from "./Advice";
+import type { Task } from "../api/schema.ts";
+import { bytes, duration } from "../lib/format.ts";
+import type { Shown, Tone } from "../lib/states.ts";
+import { Prose } from "./Advice.tsx";
 
 export function Badge({ tone, word }: Shown) {
   return <span class={`badge ${tone}`}>{word}</span>;

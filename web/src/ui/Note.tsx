@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
-import type { Failure } from "../api/schema";
-import { causeAndStep, nextStep } from "../lib/format";
-import type { Tone } from "../lib/states";
-import { Controls, useMessage, withCode } from "./Advice";
-import { Icon } from "./Icon";
+import type { Failure } from "../api/schema.ts";
+import { causeAndStep, nextStep } from "../lib/format.ts";
+import type { Tone } from "../lib/states.ts";
+import { Controls, useMessage, withCode } from "./Advice.tsx";
+import { Icon } from "./Icon.tsx";
 
 export function Note({ tone = "quiet", children }: { tone?: Tone; children: ComponentChildren }) {
   return (

@@ -1,9 +1,9 @@
 import { useEffect } from "preact/hooks";
-import type { Advice, Failure } from "../api/schema";
-import { Cell, useCell } from "../lib/cell";
-import { Prose } from "./Advice";
-import { Icon } from "./Icon";
-import { ErrorNote, Note } from "./Note";
+import type { Advice, Failure } from "../api/schema.ts";
+import { Cell, useCell } from "../lib/cell.ts";
+import { Prose } from "./Advice.tsx";
+import { Icon } from "./Icon.tsx";
+import { ErrorNote, Note } from "./Note.tsx";
 
 const TOASTS_MAX = 3;
 const SUCCESS_MS = 5000;

@@ -1,7 +1,7 @@
 import type { FunctionComponent } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Loading } from "./Layout";
-import { ErrorNote } from "./Note";
+import { Loading } from "./Layout.tsx";
+import { ErrorNote } from "./Note.tsx";
 
 const FAILURE = {
   code: "offline",

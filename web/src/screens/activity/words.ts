@@ -1,9 +1,9 @@
 // Formats history entries for display. Pure.
-import type { HistoryEntry, Via } from "../../api/schema";
-import { capital } from "../../lib/format";
-import type { Shown } from "../../lib/states";
-import type { Pool } from "../../store/pool";
-import { ACTIONS, APP_ACTIONS, IRREGULAR_VERBS, PATH_ACTIONS } from "./actions";
+import type { HistoryEntry, Via } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
+import type { Pool } from "../../store/pool.ts";
+import { ACTIONS, APP_ACTIONS, IRREGULAR_VERBS, PATH_ACTIONS } from "./actions.ts";
 
 /** "anna on ant, in the web UI" */
 export function actor(who: string | undefined, via: Via | undefined, node: string): string {

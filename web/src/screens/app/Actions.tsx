@@ -1,8 +1,8 @@
 // The buttons and forms of the actions that an app offers.
 import { useState } from "preact/hooks";
-import type { AppAction } from "../../api/schema";
-import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui";
-import { Opens } from "../shared/Opens";
+import type { AppAction } from "../../api/schema.ts";
+import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
 import {
   accessOptions,
   type ActionField,
@@ -20,8 +20,8 @@ import {
   presentValue,
   type Permissions,
   SUSPENDED_HINT,
-} from "./status";
-import type { App } from "./useApp";
+} from "./status.ts";
+import type { App } from "./useApp.ts";
 
 interface InputProps {
   field: ActionField;

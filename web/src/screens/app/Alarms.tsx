@@ -1,12 +1,12 @@
 // Guides the owner through responding to a mass-change alarm.
 import { useEffect, useState } from "preact/hooks";
-import { Badge, Button, Card, toast } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { ActionsOf } from "./Actions";
-import { AlarmRollback } from "./Rollback";
-import { type Entry, factsLine } from "./status";
-import type { App } from "./useApp";
-import { alarmsOf, foldersOf, loginState } from "./versions";
+import { Badge, Button, Card, toast } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { ActionsOf } from "./Actions.tsx";
+import { AlarmRollback } from "./Rollback.tsx";
+import { type Entry, factsLine } from "./status.ts";
+import type { App } from "./useApp.ts";
+import { alarmsOf, foldersOf, loginState } from "./versions.ts";
 
 function Step({ title, hint, progress }: { title: string; hint: string; progress?: string }) {
   return (

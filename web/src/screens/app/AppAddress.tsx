@@ -1,10 +1,10 @@
 // Shows an app's addresses to the owner or to a person.
 import { useState } from "preact/hooks";
-import { Copy, Facts, Select } from "../../ui";
-import { isShare, isWebAddress } from "../shared/apps";
-import { type System, systemOf, SYSTEMS } from "../shared/systems";
-import { type Hosts, lanFault, officeHosts, type Reachable, sameHost, SHARE_STEPS, shareAddress, whyNoOffice } from "./office";
-import type { Fact } from "./status";
+import { Copy, Facts, Select } from "../../ui/index.ts";
+import { isShare, isWebAddress } from "../shared/apps.ts";
+import { type System, systemOf, SYSTEMS } from "../shared/systems.ts";
+import { type Hosts, lanFault, officeHosts, type Reachable, sameHost, SHARE_STEPS, shareAddress, whyNoOffice } from "./office.ts";
+import type { Fact } from "./status.ts";
 
 const SYSTEM_OPTIONS = Object.entries(SYSTEMS).map(([key, { title }]) => [key as System, title] as const);
 

@@ -1,18 +1,18 @@
 // One shared folder, subfolder or file: its contents at one time, beside the timeline of its earlier states.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { bytes, dateTime } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { Button, Card, ErrorNote, Facts, FormDialog, Icon, Loading, Note, toast } from "../../ui";
-import type { Listing } from "../shared/Files";
-import { Opens } from "../shared/Opens";
-import { FileList } from "./FileList";
-import { downloadItem, listItem, useHistory, type View } from "./history";
-import { HistoryTimeline } from "./HistoryTimeline";
-import { restoreVerb, RollbackDialog } from "./Rollback";
-import { type Item, itemFields, type State, suggestedState } from "./states";
-import type { App } from "./useApp";
-import { offers } from "./versions";
+import { bytes, dateTime } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, Card, ErrorNote, Facts, FormDialog, Icon, Loading, Note, toast } from "../../ui/index.ts";
+import type { Listing } from "../shared/Files.tsx";
+import { Opens } from "../shared/Opens.tsx";
+import { FileList } from "./FileList.tsx";
+import { downloadItem, listItem, useHistory, type View } from "./history.ts";
+import { HistoryTimeline } from "./HistoryTimeline.tsx";
+import { restoreVerb, RollbackDialog } from "./Rollback.tsx";
+import { type Item, itemFields, type State, suggestedState } from "./states.ts";
+import type { App } from "./useApp.ts";
+import { offers } from "./versions.ts";
 
 interface Props {
   app: App;

@@ -1,13 +1,13 @@
 // The result of the app's scrub, with a way to restore each damaged file from a backup.
 import { useState } from "preact/hooks";
-import type { Answer } from "../../api/schema";
-import { count } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { Button, Card, Note } from "../../ui";
-import { BackupFiles } from "../backups/BackupFiles";
-import { Buttons, Contents, EntryName } from "./Parts";
-import type { Entry, Part } from "./status";
-import type { App } from "./useApp";
+import type { Answer } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { Button, Card, Note } from "../../ui/index.ts";
+import { BackupFiles } from "../backups/BackupFiles.tsx";
+import { Buttons, Contents, EntryName } from "./Parts.tsx";
+import type { Entry, Part } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 const ROWS_AT_FIRST = 10;
 

@@ -1,13 +1,13 @@
 // The contents of a shared folder at one time, with a search.
 import { useState } from "preact/hooks";
-import type { ListedFile } from "../../api/schema";
-import { count } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { Button, ErrorNote, Icon, Loading, Note, Search } from "../../ui";
-import { detail, type Listing, matching, ROWS_MAX } from "../shared/Files";
-import { downloadItem, listItem, type View } from "./history";
-import { restoreVerb } from "./Rollback";
-import { type Item, split } from "./states";
+import type { ListedFile } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, ErrorNote, Icon, Loading, Note, Search } from "../../ui/index.ts";
+import { detail, type Listing, matching, ROWS_MAX } from "../shared/Files.tsx";
+import { downloadItem, listItem, type View } from "./history.ts";
+import { restoreVerb } from "./Rollback.tsx";
+import { type Item, split } from "./states.ts";
 
 interface Props {
   view: View;

@@ -1,28 +1,28 @@
 // The first screen of a shared-folder app: its folders and files. Its administration is on the VM's screen.
-import type { Vm } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { vmState } from "../../lib/states";
-import { useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { vmKey } from "../../store/pool";
-import { useMay } from "../../store/session";
-import { Badge, Card, Icon, Note, Page, Tabs } from "../../ui";
-import { FOLDERS_RECIPE } from "../shared/apps";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { useSealing } from "../shared/useSealing";
-import { vmTabs } from "../vm/sections";
-import { leadText } from "../vm/words";
-import { Alarms } from "./Alarms";
-import { Browser } from "./Browser";
-import { JobRow } from "./Jobs";
-import { AddressCard, FromBackup, Outdated } from "./Overview";
-import { AppProblems, Asking, Buttons, EntryFacts } from "./Parts";
-import type { Item } from "./states";
-import { type AppStatus, type Entry, partOf, permissionsLine } from "./status";
-import { Upgrade } from "./Upgrade";
-import { type App, useApp } from "./useApp";
-import { offers, recentJob } from "./versions";
+import type { Vm } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { vmState } from "../../lib/states.ts";
+import { useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { vmKey } from "../../store/pool.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Card, Icon, Note, Page, Tabs } from "../../ui/index.ts";
+import { FOLDERS_RECIPE } from "../shared/apps.ts";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { useSealing } from "../shared/useSealing.ts";
+import { vmTabs } from "../vm/sections.ts";
+import { leadText } from "../vm/words.ts";
+import { Alarms } from "./Alarms.tsx";
+import { Browser } from "./Browser.tsx";
+import { JobRow } from "./Jobs.tsx";
+import { AddressCard, FromBackup, Outdated } from "./Overview.tsx";
+import { AppProblems, Asking, Buttons, EntryFacts } from "./Parts.tsx";
+import type { Item } from "./states.ts";
+import { type AppStatus, type Entry, partOf, permissionsLine } from "./status.ts";
+import { Upgrade } from "./Upgrade.tsx";
+import { type App, useApp } from "./useApp.ts";
+import { offers, recentJob } from "./versions.ts";
 
 /** Without `link`, the folders cannot be opened. */
 function FolderRows({ status, kind, link }: { status: AppStatus; kind: string; link?: (item: Item) => string }) {

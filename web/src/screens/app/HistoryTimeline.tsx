@@ -1,7 +1,7 @@
-import { Button, ErrorNote, Loading } from "../../ui";
-import { Timeline } from "../recover/Timeline";
-import type { History } from "./history";
-import type { State } from "./states";
+import { Button, ErrorNote, Loading } from "../../ui/index.ts";
+import { Timeline } from "../recover/Timeline.tsx";
+import type { History } from "./history.ts";
+import type { State } from "./states.ts";
 
 interface Props {
   history: History;

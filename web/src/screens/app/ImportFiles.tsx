@@ -1,16 +1,16 @@
 // Imports files from an old NAS or a USB disk. The app reads the disk, but it must first be attached through the pool's API.
 import { useEffect, useState } from "preact/hooks";
-import type { UsbDevice, Vm } from "../../api/schema";
-import { useTick } from "../../store/hooks";
-import { Button, Card, Dialog, Loading, Note } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { Restart } from "../vm/Power";
-import { usbDetails, usbState } from "../vm/usb";
-import { Detach, PluggedDevices } from "../vm/UsbDevices";
-import { ActionDialog, type ActionProps } from "./Actions";
-import { Buttons, Contents } from "./Parts";
-import { isActive, isEmpty, labelOf, type Part } from "./status";
-import type { App } from "./useApp";
+import type { UsbDevice, Vm } from "../../api/schema.ts";
+import { useTick } from "../../store/hooks.ts";
+import { Button, Card, Dialog, Loading, Note } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { Restart } from "../vm/Power.tsx";
+import { usbDetails, usbState } from "../vm/usb.ts";
+import { Detach, PluggedDevices } from "../vm/UsbDevices.tsx";
+import { ActionDialog, type ActionProps } from "./Actions.tsx";
+import { Buttons, Contents } from "./Parts.tsx";
+import { isActive, isEmpty, labelOf, type Part } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 const FROM_USB = "import-usb";
 const DISK_POLL_MS = 3000;

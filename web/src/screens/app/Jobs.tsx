@@ -1,13 +1,13 @@
 // Shows an app's long-running jobs, with their progress and the files that failed.
 import { useState } from "preact/hooks";
-import { capital, count } from "../../lib/format";
-import type { Tone } from "../../lib/states";
-import { useLoad } from "../../store/hooks";
-import { Badge, Button, Dialog, ErrorNote, Loading, Progress } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { ActionsOf } from "./Actions";
-import { factsLine, type FileFailure, isActive, type Job, labelOf, LIST_ACTIONS, progressText } from "./status";
-import type { App } from "./useApp";
+import { capital, count } from "../../lib/format.ts";
+import type { Tone } from "../../lib/states.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Badge, Button, Dialog, ErrorNote, Loading, Progress } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { ActionsOf } from "./Actions.tsx";
+import { factsLine, type FileFailure, isActive, type Job, labelOf, LIST_ACTIONS, progressText } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 const TONES: Partial<Record<string, Tone>> = { running: "busy", waiting: "warn", done: "good", failed: "bad" };
 

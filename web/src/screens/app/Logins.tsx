@@ -1,12 +1,12 @@
-import { path, request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { useLoad } from "../../store/hooks";
-import { useSession } from "../../store/session";
-import { Copy, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
-import { isShare } from "../shared/apps";
-import { ActionsOf } from "./Actions";
-import { scanFolder } from "./status";
-import { type App, forPerson } from "./useApp";
+import { path, request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { useSession } from "../../store/session.ts";
+import { Copy, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui/index.ts";
+import { isShare } from "../shared/apps.ts";
+import { ActionsOf } from "./Actions.tsx";
+import { scanFolder } from "./status.ts";
+import { type App, forPerson } from "./useApp.ts";
 
 const NEW_LOGIN_TRIES = 15;
 const NEW_LOGIN_GAP_MS = 4000;

@@ -1,16 +1,16 @@
 // The facts, entries, jobs and problems of any app.
 import type { ComponentChildren } from "preact";
-import type { AppAction } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { Button, ErrorNote, Facts, Icon, Loading, Meter, Note } from "../../ui";
-import { ActionButton, ActionsOf } from "./Actions";
+import type { AppAction } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { Button, ErrorNote, Facts, Icon, Loading, Meter, Note } from "../../ui/index.ts";
+import { ActionButton, ActionsOf } from "./Actions.tsx";
 import "./app.css";
-import { JobRow } from "./Jobs";
-import { type Entry, factOf, factRows, factsLine, factText, labelOf, type Part, permissionsLine } from "./status";
-import type { App } from "./useApp";
-import { alarmsOf } from "./versions";
+import { JobRow } from "./Jobs.tsx";
+import { type Entry, factOf, factRows, factsLine, factText, labelOf, type Part, permissionsLine } from "./status.ts";
+import type { App } from "./useApp.ts";
+import { alarmsOf } from "./versions.ts";
 
 /** Explains why the app's status is missing or out of date. */
 export function Asking({ app: { vm, status, error, reload, unlock } }: { app: App }) {

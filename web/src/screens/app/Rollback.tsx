@@ -1,16 +1,16 @@
 // Returns a shared folder or file to a version or a backup, after showing what will change.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import { bytes, count, dateTime } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { Button, ErrorNote, FormDialog, Loading, Note, Progress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { downloadItem, useHistory, type View } from "./history";
-import { HistoryTimeline } from "./HistoryTimeline";
-import { type Item, itemFields, onDisk, sourceFields, type State, suggestedState } from "./states";
-import type { App } from "./useApp";
-import { alarmsOf, loginState, offers } from "./versions";
+import { path } from "../../api/client.ts";
+import { bytes, count, dateTime } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, ErrorNote, FormDialog, Loading, Note, Progress, toast } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { downloadItem, useHistory, type View } from "./history.ts";
+import { HistoryTimeline } from "./HistoryTimeline.tsx";
+import { type Item, itemFields, onDisk, sourceFields, type State, suggestedState } from "./states.ts";
+import type { App } from "./useApp.ts";
+import { alarmsOf, loginState, offers } from "./versions.ts";
 
 const CHANGES = [
   ["reverted", "changed file", "will be reverted"],

@@ -1,14 +1,14 @@
 // The scanners' logins, and the settings to enter on a scanner.
-import type { Vm } from "../../api/schema";
-import { Card, Copy, Dialog, Facts } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { usePorts } from "../vm/Address";
-import { ActionsOf } from "./Actions";
-import { Logins } from "./Logins";
-import { officeHosts, publishedShare, whyNoOffice } from "./office";
-import { Buttons, EntryName } from "./Parts";
-import { type Entry, factsLine, type Part, scanFolder } from "./status";
-import type { App } from "./useApp";
+import type { Vm } from "../../api/schema.ts";
+import { Card, Copy, Dialog, Facts } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { usePorts } from "../vm/Address.tsx";
+import { ActionsOf } from "./Actions.tsx";
+import { Logins } from "./Logins.tsx";
+import { officeHosts, publishedShare, whyNoOffice } from "./office.ts";
+import { Buttons, EntryName } from "./Parts.tsx";
+import { type Entry, factsLine, type Part, scanFolder } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 function Settings({ vm, app, entry, onClose }: { vm: Vm; app: App; entry: Entry; onClose: () => void }) {
   const address = officeHosts(vm, publishedShare(vm, usePorts(vm).ports))?.address;

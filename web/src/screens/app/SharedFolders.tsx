@@ -1,13 +1,13 @@
 // The Folders entry. Its route is an app, followed by a folder and a path. The app can be omitted if the pool has only one.
 import { useState } from "preact/hooks";
-import { usePool } from "../../store/live";
-import { findVm } from "../../store/pool";
-import { useMay } from "../../store/session";
-import { Empty, ErrorNote, Loading, Note, Page } from "../../ui";
-import { NewApp, useRecipes } from "../new/NewApp";
-import { FOLDERS_RECIPE, isShare } from "../shared/apps";
-import { VmCard } from "../vms/VmCard";
-import { FoldersScreen } from "./FoldersScreen";
+import { usePool } from "../../store/live.ts";
+import { findVm } from "../../store/pool.ts";
+import { useMay } from "../../store/session.ts";
+import { Empty, ErrorNote, Loading, Note, Page } from "../../ui/index.ts";
+import { NewApp, useRecipes } from "../new/NewApp.tsx";
+import { FOLDERS_RECIPE, isShare } from "../shared/apps.ts";
+import { VmCard } from "../vms/VmCard.tsx";
+import { FoldersScreen } from "./FoldersScreen.tsx";
 
 function SetUp() {
   const { own } = useMay();

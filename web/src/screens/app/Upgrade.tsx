@@ -1,13 +1,13 @@
 // Applies the current recipe to shared folders that an earlier release set up.
 import { useState } from "preact/hooks";
-import { commandWithNotes } from "../../api/client";
-import { useAction } from "../../store/hooks";
-import { Button, Card, ErrorNote, Progress, toast } from "../../ui";
-import { explain } from "../new/recipes";
-import { FOLDERS_RECIPE } from "../shared/apps";
-import { useLifetime } from "../shared/hooks";
-import { upgradeGains } from "./status";
-import type { App } from "./useApp";
+import { commandWithNotes } from "../../api/client.ts";
+import { useAction } from "../../store/hooks.ts";
+import { Button, Card, ErrorNote, Progress, toast } from "../../ui/index.ts";
+import { explain } from "../new/recipes.ts";
+import { FOLDERS_RECIPE } from "../shared/apps.ts";
+import { useLifetime } from "../shared/hooks.ts";
+import { upgradeGains } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 export function Upgrade({ app }: { app: App }) {
   const [step, setStep] = useState("Contacting the pool");

@@ -1,12 +1,12 @@
 // Loads the earlier states of a shared folder or file, and reads its contents in any state.
-import { path, request, send, ApiError } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { save } from "../../lib/save";
-import { useLoad } from "../../store/hooks";
-import { type Listing, searchable } from "../shared/Files";
-import { backupStates, diskFolder, type Item, onDisk, split, type State, versionStates } from "./states";
-import type { Entry } from "./status";
-import type { App } from "./useApp";
+import { path, request, send, ApiError } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { save } from "../../lib/save.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { type Listing, searchable } from "../shared/Files.tsx";
+import { backupStates, diskFolder, type Item, onDisk, split, type State, versionStates } from "./states.ts";
+import type { Entry } from "./status.ts";
+import type { App } from "./useApp.ts";
 
 interface VersionList {
   /** A machine that runs 0.4.0 drops this list. */

@@ -1,7 +1,7 @@
 // An app's address on the office network, and the steps for opening shared folders on each operating system. Pure.
-import type { Port, Vm } from "../../api/schema";
-import type { System } from "../shared/systems";
-import type { Fact } from "./status";
+import type { Port, Vm } from "../../api/schema.ts";
+import type { System } from "../shared/systems.ts";
+import type { Fact } from "./status.ts";
 
 const SMB_PORT = 445;
 

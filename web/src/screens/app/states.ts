@@ -1,9 +1,9 @@
 // The states of a shared folder or file over time, and the requests that read them. Pure.
-import { path } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { dayTitle, type Moment, newestFirst } from "../recover/moments";
-import { damageMark } from "../recover/sources";
-import { type Entry, factOf } from "./status";
+import { path } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { dayTitle, type Moment, newestFirst } from "../recover/moments.ts";
+import { damageMark } from "../recover/sources.ts";
+import { type Entry, factOf } from "./status.ts";
 
 /** The API's limits for a request's path and query, and for every parameter except "path". */
 const TARGET_MAX = 1000;

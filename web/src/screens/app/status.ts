@@ -1,6 +1,6 @@
 // The status that an app reports at /v1/vms/VM/app, and its presentation in the web UI. Pure.
-import type { Answer, AppAction, AppEntry, AppFact, AppFailure, AppField, AppJob, AppValue } from "../../api/schema";
-import { bytes, dateTime } from "../../lib/format";
+import type { Answer, AppAction, AppEntry, AppFact, AppFailure, AppField, AppJob, AppValue } from "../../api/schema.ts";
+import { bytes, dateTime } from "../../lib/format.ts";
 
 export type Access = "none" | "read" | "write";
 export type Permissions = NonNullable<AppEntry["rights"]>;

@@ -1,9 +1,9 @@
 import { useEffect, useRef } from "preact/hooks";
-import { ApiError, getWithoutPrompt, path, request, toError } from "../../api/client";
-import type { Vm } from "../../api/schema";
-import { useLoad, useTick } from "../../store/hooks";
-import { type Item, itemFields, type ReadOptions, readUrl } from "./states";
-import { type AppStatus, type FieldValues, isActive } from "./status";
+import { ApiError, getWithoutPrompt, path, request, toError } from "../../api/client.ts";
+import type { Vm } from "../../api/schema.ts";
+import { useLoad, useTick } from "../../store/hooks.ts";
+import { type Item, itemFields, type ReadOptions, readUrl } from "./states.ts";
+import { type AppStatus, type FieldValues, isActive } from "./status.ts";
 
 /** Each request logs in to the guest over SSH, so the status is polled frequently only while a job is running. */
 const IDLE_POLL_MS = 60_000;

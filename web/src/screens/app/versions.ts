@@ -1,5 +1,5 @@
 // The versions and alarms of shared folders, as the app reports them. Pure.
-import { type AppStatus, type Entry, factOf, factText, isActive, type Job } from "./status";
+import { type AppStatus, type Entry, factOf, factText, isActive, type Job } from "./status.ts";
 
 const RECENT_MS = 24 * 3_600_000;
 

@@ -1,13 +1,13 @@
 import { useState } from "preact/hooks";
-import { command, request, toError } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { usePool } from "../../store/live";
-import { useSession } from "../../store/session";
-import { Checkbox, Choices, FormDialog, Note, Select, TextField } from "../../ui";
-import { machineOptions, useForm } from "../shared/hooks";
-import type { Schedule } from "./plan";
-import { shareLocation } from "./share";
-import { UsbChoice, useUsbChoice } from "./UsbChoice";
+import { command, request, toError } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { usePool } from "../../store/live.ts";
+import { useSession } from "../../store/session.ts";
+import { Checkbox, Choices, FormDialog, Note, Select, TextField } from "../../ui/index.ts";
+import { machineOptions, useForm } from "../shared/hooks.ts";
+import type { Schedule } from "./plan.ts";
+import { shareLocation } from "./share.ts";
+import { UsbChoice, useUsbChoice } from "./UsbChoice.tsx";
 
 const KINDS = [
   { value: "usb", title: "USB disk", text: "or a spare internal disk" },

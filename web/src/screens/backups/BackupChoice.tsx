@@ -1,9 +1,9 @@
-import { path } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { ErrorNote, Loading, Note, Select } from "../../ui";
-import { useForm } from "../shared/hooks";
+import { path } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { ErrorNote, Loading, Note, Select } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
 
 /** Loads a VM's backups, starting at the location `first`. Returns the selected one, and the fields that select it. */
 export function useBackupChoice(destinations: BackupDestination[], first: string | undefined, vm: { id: string }) {

@@ -1,9 +1,9 @@
-import { path } from "../../api/client";
-import type { BackupDestination } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { Dialog } from "../../ui";
-import { Files } from "../shared/Files";
-import { useBackupChoice } from "./BackupChoice";
+import { path } from "../../api/client.ts";
+import type { BackupDestination } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { Dialog } from "../../ui/index.ts";
+import { Files } from "../shared/Files.tsx";
+import { useBackupChoice } from "./BackupChoice.tsx";
 
 interface Props {
   destinations: BackupDestination[];

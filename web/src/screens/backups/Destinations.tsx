@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { BackupDestination } from "../../api/schema";
-import { useMay } from "../../store/session";
-import { Button, Card, Checkbox, FormDialog, Note } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { Locks, ProtectionLine } from "./Locks";
-import { isUsb, type Schedule } from "./plan";
+import { path, request } from "../../api/client.ts";
+import type { BackupDestination } from "../../api/schema.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Checkbox, FormDialog, Note } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { Locks, ProtectionLine } from "./Locks.tsx";
+import { isUsb, type Schedule } from "./plan.ts";
 
 const KINDS = { folder: "A disk or a mounted share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
 const OPENS_WITH = {

@@ -1,15 +1,15 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Card, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
-import { Files } from "../shared/Files";
-import { useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { RestoreFromView } from "./Restore";
-import { RestoreAll } from "./RestoreAll";
+import { path, request } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui/index.ts";
+import { Files } from "../shared/Files.tsx";
+import { useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { RestoreFromView } from "./Restore.tsx";
+import { RestoreAll } from "./RestoreAll.tsx";
 
 const destinationOf = ({ location }: BackupDestination) => location.split("@")[0] ?? "";
 

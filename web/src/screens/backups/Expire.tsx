@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { count, dateTime } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { Checkbox, ErrorNote, FormDialog, Loading, Note, TaskProgress, TextField, toast } from "../../ui";
-import { useForm, useTask } from "../shared/hooks";
+import { path } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { count, dateTime } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, TaskProgress, TextField, toast } from "../../ui/index.ts";
+import { useForm, useTask } from "../shared/hooks.ts";
 
 const FORGERIES_SHOWN = 20;
 const REASONS = {

@@ -1,6 +1,6 @@
-import { bytes } from "../../lib/format";
-import { Dialog, Note } from "../../ui";
-import { type Damage, gapLines } from "./verification";
+import { bytes } from "../../lib/format.ts";
+import { Dialog, Note } from "../../ui/index.ts";
+import { type Damage, gapLines } from "./verification.ts";
 
 /** The result of a restore that skipped damaged data. */
 export function Gaps({ damage, onClose }: { damage: Damage; onClose: () => void }) {

@@ -1,14 +1,14 @@
 // A destination's protection, and the dialogs for its object locks.
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, BackupDestination, BackupProtection } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { useGet, useNow } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { hasLocks, lockText, protectionShown } from "./protection";
+import { path } from "../../api/client.ts";
+import type { Answer, BackupDestination, BackupProtection } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useGet, useNow } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, toast } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { hasLocks, lockText, protectionShown } from "./protection.ts";
 
 const DAY_S = 86400;
 const DURATIONS = [7, 30, 90, 180, 365].map((days): [string, string] => [String(days * DAY_S), `${days} days`]);

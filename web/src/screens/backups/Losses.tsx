@@ -1,12 +1,12 @@
-import { path, request } from "../../api/client";
-import type { BackupDestination } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { useMay } from "../../store/session";
-import { Card, FormDialog, Note } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { OpenEarlierState } from "./EarlierStates";
-import type { Loss } from "./plan";
+import { path, request } from "../../api/client.ts";
+import type { BackupDestination } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, FormDialog, Note } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { OpenEarlierState } from "./EarlierStates.tsx";
+import type { Loss } from "./plan.ts";
 
 function describe({ location }: BackupDestination, { vanished, lost_backups, found_unix_ms }: Loss): string {
   const what = vanished

@@ -1,15 +1,28 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Answer, Backup, BackupDestination, BackupVerification } from "../../api/schema";
-import { bytes, count, dateTime } from "../../lib/format";
-import { useGet, useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { Expire, Repair } from "./Expire";
-import { limitBody, limitChoice, limitOptions, summary, verdict } from "./verification";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Backup, BackupDestination, BackupVerification } from "../../api/schema.ts";
+import { bytes, count, dateTime } from "../../lib/format.ts";
+import { useGet, useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  Dialog,
+  ErrorNote,
+  FormDialog,
+  Loading,
+  Note,
+  Select,
+  TaskProgress,
+  toast,
+} from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { Expire, Repair } from "./Expire.tsx";
+import { limitBody, limitChoice, limitOptions, summary, verdict } from "./verification.ts";
 
 interface Props {
   destination: BackupDestination;

@@ -1,8 +1,8 @@
-import { path, request } from "../../api/client";
-import type { Answer, BackupDestination } from "../../api/schema";
-import { useLoad } from "../../store/hooks";
-import { Button, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
-import { isUsb, restoreSource } from "./plan";
+import { path, request } from "../../api/client.ts";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui/index.ts";
+import { isUsb, restoreSource } from "./plan.ts";
 
 const NEEDS = {
   folder: "Mount the disk on that machine first, and adjust the path if it has changed.",

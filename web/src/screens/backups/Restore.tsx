@@ -1,21 +1,21 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, Backup, BackupDestination } from "../../api/schema";
-import { bytes, dateTime } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
-import { lostAccessText } from "../shared/firewall";
-import { useForm, useTask } from "../shared/hooks";
-import { BlockInternet } from "../shared/FirewallFields";
-import { lanChanges, type TypedLan } from "../shared/lan";
-import { LanOverride } from "../shared/LanFields";
-import { checkedName, freeName } from "../shared/names";
-import { ThinOverride } from "../shared/ThinDisk";
-import { Gaps } from "./Gaps";
-import type { Damage } from "./verification";
+import { path } from "../../api/client.ts";
+import type { Answer, Backup, BackupDestination } from "../../api/schema.ts";
+import { bytes, dateTime } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui/index.ts";
+import { lostAccessText } from "../shared/firewall.ts";
+import { useForm, useTask } from "../shared/hooks.ts";
+import { BlockInternet } from "../shared/FirewallFields.tsx";
+import { lanChanges, type TypedLan } from "../shared/lan.ts";
+import { LanOverride } from "../shared/LanFields.tsx";
+import { checkedName, freeName } from "../shared/names.ts";
+import { ThinOverride } from "../shared/ThinDisk.tsx";
+import { Gaps } from "./Gaps.tsx";
+import type { Damage } from "./verification.ts";
 
 interface Props {
   destination: BackupDestination;

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Answer, BackupDestination, PoolRestore, RestoreItem, Task } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { newId } from "../../lib/id";
-import { useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Card, Checkbox, Choices, ErrorNote, Facts, FormDialog, Loading, Note, Prose, TaskProgress } from "../../ui";
-import { outcome } from "./outcome";
+import { request } from "../../api/client.ts";
+import type { Answer, BackupDestination, PoolRestore, RestoreItem, Task } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { newId } from "../../lib/id.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Card, Checkbox, Choices, ErrorNote, Facts, FormDialog, Loading, Note, Prose, TaskProgress } from "../../ui/index.ts";
+import { outcome } from "./outcome.ts";
 
 type Mode = NonNullable<PoolRestore["settings"]>;
 

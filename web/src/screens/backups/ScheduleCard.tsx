@@ -1,12 +1,23 @@
-import { request } from "../../api/client";
-import type { BackupDestination } from "../../api/schema";
-import { capital, dateTime } from "../../lib/format";
-import { useMay, useSession } from "../../store/session";
-import { Button, Card, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
-import { useZone } from "../settings/TimeZone";
-import { useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { everyText, keepFor, keepsLess, keepText, otherDisks, PERIOD_LETTERS, PERIODS, readKeep, type Schedule, writeKeep } from "./plan";
+import { request } from "../../api/client.ts";
+import type { BackupDestination } from "../../api/schema.ts";
+import { capital, dateTime } from "../../lib/format.ts";
+import { useMay, useSession } from "../../store/session.ts";
+import { Button, Card, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui/index.ts";
+import { useZone } from "../settings/TimeZone.tsx";
+import { useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import {
+  everyText,
+  keepFor,
+  keepsLess,
+  keepText,
+  otherDisks,
+  PERIOD_LETTERS,
+  PERIODS,
+  readKeep,
+  type Schedule,
+  writeKeep,
+} from "./plan.ts";
 
 const URL = "/v1/backup-schedule";
 

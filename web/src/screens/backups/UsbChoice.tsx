@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Answer, BackupDestination, Having, UsbDisk } from "../../api/schema";
-import { list } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useGet, useTick } from "../../store/hooks";
-import { Checkbox, Choices, ErrorNote, Loading, Note, TextField } from "../../ui";
-import { chosenDisk, contentText, diskTitle, ERASE_WORDS, eraseConfirmed, holdsBackups, keyOf, obstacle, usablePath } from "./usb";
+import { path, request } from "../../api/client.ts";
+import type { Answer, BackupDestination, Having, UsbDisk } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { Checkbox, Choices, ErrorNote, Loading, Note, TextField } from "../../ui/index.ts";
+import { chosenDisk, contentText, diskTitle, ERASE_WORDS, eraseConfirmed, holdsBackups, keyOf, obstacle, usablePath } from "./usb.ts";
 
 /** Consent to erase is tied to the disk's ID, which changes if the disk is swapped or its volumes change. */
 export function useUsbChoice(active: boolean, destinations: readonly BackupDestination[]) {

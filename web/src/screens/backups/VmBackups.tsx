@@ -1,20 +1,20 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Advice, Answer, BackupDestination, Task } from "../../api/schema";
-import { ago, bytes, dateTime } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { postTask } from "../../table/bulk";
-import { type BulkAction, BulkDialog } from "../../table/BulkDialog";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import { Badge, Card, FormDialog, Prose, Select, TaskProgress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import type { Schedule } from "./plan";
-import { BackupFiles } from "./BackupFiles";
+import { path, request } from "../../api/client.ts";
+import type { Advice, Answer, BackupDestination, Task } from "../../api/schema.ts";
+import { ago, bytes, dateTime } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { postTask } from "../../table/bulk.ts";
+import { type BulkAction, BulkDialog } from "../../table/BulkDialog.tsx";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import { Badge, Card, FormDialog, Prose, Select, TaskProgress, toast } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { Schedule } from "./plan.ts";
+import { BackupFiles } from "./BackupFiles.tsx";
 
 const SIGNS: Partial<Record<string, string>> = { disk: " (disk activity only)", app: ": the app responded" };
 

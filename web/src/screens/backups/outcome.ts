@@ -1,7 +1,7 @@
 // Sums up the restore of a whole pool. Pure.
-import type { RestoreItem } from "../../api/schema";
-import { count, list } from "../../lib/format";
-import type { Tone } from "../../lib/states";
+import type { RestoreItem } from "../../api/schema.ts";
+import { count, list } from "../../lib/format.ts";
+import type { Tone } from "../../lib/states.ts";
 
 /** A restore has succeeded only if no VM is missing. Some settings can never be restored, so they do not count against it. */
 export function outcome(items: readonly RestoreItem[], failed: boolean): { tone: Tone; title: string; text: string } {

@@ -1,6 +1,6 @@
 // Converts the backup schedule and destinations between the API's format and the text that users see. Pure.
-import type { Answer, BackupDestination } from "../../api/schema";
-import { count, list } from "../../lib/format";
+import type { Answer, BackupDestination } from "../../api/schema.ts";
+import { count, list } from "../../lib/format.ts";
 
 export type Loss = NonNullable<BackupDestination["loss"]>;
 

@@ -1,7 +1,7 @@
 // Describes whether the pool could destroy a destination's backups. Pure.
-import type { BackupProtection } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import type { Shown } from "../../lib/states";
+import type { BackupProtection } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
 
 export function protectionShown({ kind, locked_until_unix_ms: until }: BackupProtection): Shown {
   if (kind === "locked") return { tone: "good", word: `Locked until ${dateTime(until)}` };

@@ -1,6 +1,6 @@
 // Describes and selects USB disks and spare internal disks. Pure.
-import type { UsbDisk } from "../../api/schema";
-import { bytes } from "../../lib/format";
+import type { UsbDisk } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
 
 export type Volume = UsbDisk["volumes"][number];
 

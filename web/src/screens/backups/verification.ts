@@ -1,7 +1,7 @@
 // Describes a destination's verification results, and the gaps that a restore left. Pure.
-import type { BackupVerification, TaskResult } from "../../api/schema";
-import { ago, bytes, count, GIB, MIB } from "../../lib/format";
-import type { Shown } from "../../lib/states";
+import type { BackupVerification, TaskResult } from "../../api/schema.ts";
+import { ago, bytes, count, GIB, MIB } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
 
 export type Damage = NonNullable<TaskResult["damage"]>;
 

@@ -1,16 +1,16 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { path, send } from "../../api/client";
-import type { Failure, Keyboard, Vm } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Button, ErrorNote } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { type Connection, stayConnected } from "./connection";
+import { path, send } from "../../api/client.ts";
+import type { Failure, Keyboard, Vm } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, ErrorNote } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { type Connection, stayConnected } from "./connection.ts";
 import "./console.css";
-import type { Display } from "./display";
-import { isLeaveKey, type KeyName, KEYS } from "./keys";
-import { Layout, TypeText } from "./Typing";
+import type { Display } from "./display.ts";
+import { isLeaveKey, type KeyName, KEYS } from "./keys.ts";
+import { Layout, TypeText } from "./Typing.tsx";
 
 export type ConsoleKind = "console" | "screen";
 
@@ -18,7 +18,8 @@ const LOG_LINES = 200;
 const TITLES = { console: "Serial console", screen: "Screen" };
 const MISSING = { code: "offline", message: "The console could not be loaded. Reload the page." };
 
-const load = async (kind: ConsoleKind) => (kind === "console" ? (await import("./serial")).Serial : (await import("./screen")).Screen);
+const load = async (kind: ConsoleKind) =>
+  kind === "console" ? (await import("./serial.ts")).Serial : (await import("./screen.ts")).Screen;
 
 function useDisplay(vm: Vm, kind: ConsoleKind, takeCtrl: () => boolean) {
   const parent = useRef<HTMLDivElement>(null);

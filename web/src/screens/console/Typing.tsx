@@ -1,9 +1,9 @@
 // The dialogs for choosing the guest's keyboard layout, and for typing text on its screen.
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Keyboard, Vm } from "../../api/schema";
-import { FormDialog, Select, TextField } from "../../ui";
-import type { Display } from "./display";
+import { path, request } from "../../api/client.ts";
+import type { Keyboard, Vm } from "../../api/schema.ts";
+import { FormDialog, Select, TextField } from "../../ui/index.ts";
+import type { Display } from "./display.ts";
 
 export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Keyboard; onDone: () => void; onClose: () => void }) {
   const [layout, setLayout] = useState(keyboard.layout);

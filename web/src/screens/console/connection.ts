@@ -1,8 +1,8 @@
 // Keeps a console connected. Its stream ends whenever the VM restarts or moves, or ppn-node restarts.
-import { send, socketUrl, toError } from "../../api/client";
-import type { Failure } from "../../api/schema";
-import { login } from "../../store/session";
-import type { Display } from "./display";
+import { send, socketUrl, toError } from "../../api/client.ts";
+import type { Failure } from "../../api/schema.ts";
+import { login } from "../../store/session.ts";
+import type { Display } from "./display.ts";
 
 export interface Connection {
   open: boolean;

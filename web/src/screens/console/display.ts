@@ -1,5 +1,5 @@
-import type { Keyboard } from "../../api/schema";
-import type { KeyName } from "./keys";
+import type { Keyboard } from "../../api/schema.ts";
+import type { KeyName } from "./keys.ts";
 
 /** The interface that the Console component uses for both xterm.js and noVNC. */
 export interface Display {

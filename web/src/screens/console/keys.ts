@@ -1,5 +1,5 @@
 // Translates key presses for the serial console and the screen. Pure.
-import type { Keyboard, Stroke } from "../../api/schema";
+import type { Keyboard, Stroke } from "../../api/schema.ts";
 
 /** The on-screen keys, indexed by KeyboardEvent.code, with the bytes that a terminal sends for each. */
 export const KEYS = {

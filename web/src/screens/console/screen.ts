@@ -1,7 +1,7 @@
 import RFB from "@novnc/novnc";
-import type { Keyboard } from "../../api/schema";
-import type { Display, DisplayOptions } from "./display";
-import { codesOf, type KeyName, strokesOf, textChange, translate } from "./keys";
+import type { Keyboard } from "../../api/schema.ts";
+import type { Display, DisplayOptions } from "./display.ts";
+import { codesOf, type KeyName, strokesOf, textChange, translate } from "./keys.ts";
 
 /** QEMU uses only the key's code, so no keysym is needed. */
 const NO_KEYSYM = 0;
@@ -13,6 +13,7 @@ const KEY_GAP_MS = 50;
 const WAITING_KEYS_MAX = 4096;
 
 export class Screen implements Display {
+  private readonly options: DisplayOptions;
   keyboard: Keyboard | undefined;
   private rfb: RFB | undefined;
   private readonly touch = matchMedia("(pointer: coarse)").matches;
@@ -25,7 +26,8 @@ export class Screen implements Display {
   /** The Shift key that was pressed last, which is the only one that noVNC releases. */
   private shiftKey: string | undefined;
 
-  constructor(private readonly options: DisplayOptions) {
+  constructor(options: DisplayOptions) {
+    this.options = options;
     const { field } = this;
     Object.assign(field, {
       className: "unseen",

@@ -1,9 +1,9 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
-import type { Display, DisplayOptions } from "./display";
-import { afterLog, type KeyName, KEYS, withCtrl } from "./keys";
-import { divertStyles } from "./styles";
+import type { Display, DisplayOptions } from "./display.ts";
+import { afterLog, type KeyName, KEYS, withCtrl } from "./keys.ts";
+import { divertStyles } from "./styles.ts";
 
 const SCROLLBACK_LINES = 5000;
 const EARLY_BYTES_MAX = 16 * 1024;
@@ -13,6 +13,7 @@ const FRAME_BYTES_MAX = 4096;
 const OSC_HYPERLINK = 8;
 
 export class Serial implements Display {
+  private readonly options: DisplayOptions;
   private readonly restoreStyles = divertStyles();
   private readonly terminal: Terminal;
   private readonly observer: ResizeObserver;
@@ -21,7 +22,8 @@ export class Serial implements Display {
   private replaying = false;
   private behind = 0;
 
-  constructor(private readonly options: DisplayOptions) {
+  constructor(options: DisplayOptions) {
+    this.options = options;
     const { parent } = options;
     const style = getComputedStyle(parent);
     const fit = new FitAddon();

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from "preact";
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, Icon, LinkButton } from "../../ui";
-import { opened } from "../../ui/Advice";
-import { RestoreOffer } from "../recover/RestoreOffer";
-import { type Done, SETUP_STEPS, type SetupStep } from "./setup";
-import type { Setup } from "./useSetup";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Icon, LinkButton } from "../../ui/index.ts";
+import { opened } from "../../ui/Advice.tsx";
+import { RestoreOffer } from "../recover/RestoreOffer.tsx";
+import { type Done, SETUP_STEPS, type SetupStep } from "./setup.ts";
+import type { Setup } from "./useSetup.ts";
 
 const TEXTS: Record<SetupStep, [title: string, reason: string]> = {
   machine: ["Add a second machine", "Any old laptop or PC will do. It can take over if the first machine fails."],

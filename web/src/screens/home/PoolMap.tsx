@@ -1,16 +1,16 @@
 // A picture of the pool: a box for each machine, with its VMs as solid blocks and its replicas as dashed ones.
 import { useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { count, percent } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { isDown, machineState, replicaState, runsVms, troubleFirst, vmState } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { vmKey } from "../../store/pool";
-import { useMay } from "../../store/session";
-import { Badge, Button, Icon, LinkButton, Section } from "../../ui";
-import { usedPercent } from "../shared/sizes";
-import { type Host, hostsOf, hostUrgency, vmUrgency } from "./placement";
+import type { Vm } from "../../api/schema.ts";
+import { count, percent } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { isDown, machineState, replicaState, runsVms, troubleFirst, vmState } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { vmKey } from "../../store/pool.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Icon, LinkButton, Section } from "../../ui/index.ts";
+import { usedPercent } from "../shared/sizes.ts";
+import { type Host, hostsOf, hostUrgency, vmUrgency } from "./placement.ts";
 import "./map.css";
 
 const MACHINES_MAX = 12;

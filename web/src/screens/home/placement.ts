@@ -1,8 +1,8 @@
 // Which VMs and replicas each machine has, for the map on Home. Pure.
-import type { Machine, Vm } from "../../api/schema";
-import { hasReplica, machineState, replicaState, type Shown, vmInTrouble, vmState } from "../../lib/states";
-import type { Pool } from "../../store/pool";
-import { members, ownersVms } from "./status";
+import type { Machine, Vm } from "../../api/schema.ts";
+import { hasReplica, machineState, replicaState, type Shown, vmInTrouble, vmState } from "../../lib/states.ts";
+import type { Pool } from "../../store/pool.ts";
+import { members, ownersVms } from "./status.ts";
 
 export interface Host {
   machine: Machine;

@@ -1,9 +1,9 @@
 // The risks on Home: the daemon's problems, and whatever else its what-if result knows. Pure.
-import type { Problem, WhatIf } from "../../api/schema";
-import { problemsOf, type Shown } from "../../lib/older";
-import { isDown } from "../../lib/states";
-import type { Pool } from "../../store/pool";
-import { members } from "./status";
+import type { Problem, WhatIf } from "../../api/schema.ts";
+import { problemsOf, type Shown } from "../../lib/older.ts";
+import { isDown } from "../../lib/states.ts";
+import type { Pool } from "../../store/pool.ts";
+import { members } from "./status.ts";
 
 type Loss = WhatIf["nodes"][number];
 

@@ -1,7 +1,7 @@
 // The checklist of a new pool. Each step is ticked from the pool's state, so it also counts if it was done elsewhere. Pure.
-import type { Problem, Selftest } from "../../api/schema";
-import type { Pool } from "../../store/pool";
-import { members, ownersVms } from "./status";
+import type { Problem, Selftest } from "../../api/schema.ts";
+import type { Pool } from "../../store/pool.ts";
+import { members, ownersVms } from "./status.ts";
 
 export const SETUP_STEPS = ["machine", "selftest", "vm", "backups", "alerts"] as const;
 export type SetupStep = (typeof SETUP_STEPS)[number];

@@ -1,11 +1,11 @@
 // The pool's status in a few words, for the top of Home. It is derived from data, never from the daemon's sentences. Pure.
-import type { Machine, Problem, Status, Vm } from "../../api/schema";
-import { ago, count, list } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { problemsOf } from "../../lib/older";
-import { isDown, type Tone, vmState } from "../../lib/states";
-import type { Pool } from "../../store/pool";
-import { isMassChange } from "../problems/rows";
+import type { Machine, Problem, Status, Vm } from "../../api/schema.ts";
+import { ago, count, list } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { problemsOf } from "../../lib/older.ts";
+import { isDown, type Tone, vmState } from "../../lib/states.ts";
+import type { Pool } from "../../store/pool.ts";
+import { isMassChange } from "../problems/rows.ts";
 
 export interface PoolStatus {
   tone: Tone;

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import type { Answer } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { now, usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { type Done, isNewPool, SETUP_STEPS, stepsDone } from "./setup";
-import { ownersVms } from "./status";
+import type { Answer } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { now, usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { type Done, isNewPool, SETUP_STEPS, stepsDone } from "./setup.ts";
+import { ownersVms } from "./status.ts";
 
 export interface Setup {
   /** Undefined while the state is loading. */

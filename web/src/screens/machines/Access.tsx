@@ -1,11 +1,11 @@
 // Open invites and admin keys, which give access to the pool. Listing or changing them requires the passkey.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { command } from "../../api/client";
-import { dateTime } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { Button, Dialog, ErrorNote, FormDialog, Loading, toast } from "../../ui";
-import { Opens } from "../shared/Opens";
+import { command } from "../../api/client.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, Dialog, ErrorNote, FormDialog, Loading, toast } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 interface Invite {
   id: string;

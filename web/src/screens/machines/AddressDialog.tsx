@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { PublicAddress } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Button, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, TextField, toast } from "../../ui";
-import { useForm } from "../shared/hooks";
+import { path, request } from "../../api/client.ts";
+import type { PublicAddress } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Checkbox, Dialog, ErrorNote, FormDialog, Loading, Note, TextField, toast } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
 
 const PURPOSES: Partial<Record<string, string>> = {
   mesh: "Traffic to this machine",

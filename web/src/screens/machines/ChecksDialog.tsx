@@ -1,11 +1,11 @@
-import { command, path, request } from "../../api/client";
-import type { Answer, Finding } from "../../api/schema";
-import { count } from "../../lib/format";
-import { problemOfFinding } from "../../lib/older";
-import { useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Dialog, ErrorNote, Icon, Loading, Note } from "../../ui";
-import { ProblemRow } from "../problems/ProblemRow";
+import { command, path, request } from "../../api/client.ts";
+import type { Answer, Finding } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { problemOfFinding } from "../../lib/older.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Dialog, ErrorNote, Icon, Loading, Note } from "../../ui/index.ts";
+import { ProblemRow } from "../problems/ProblemRow.tsx";
 
 function Passed({ findings }: { findings: Finding[] }) {
   return (

@@ -1,9 +1,9 @@
 // Warns before a machine is retired if it has the only copy of data that is not one of its VMs.
-import { path } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { Note, Prose } from "../../ui";
+import { path } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { Note, Prose } from "../../ui/index.ts";
 
 const KINDS = ["orphans", "vm-missing", "disk-rewound"];
 

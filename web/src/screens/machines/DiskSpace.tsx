@@ -1,6 +1,6 @@
-import type { Machine } from "../../api/schema";
-import { bytes } from "../../lib/format";
-import { Card, Facts } from "../../ui";
+import type { Machine } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
+import { Card, Facts } from "../../ui/index.ts";
 
 const size = (value: number, prefix = "") => value > 0 && `${prefix}${bytes(value)}`;
 

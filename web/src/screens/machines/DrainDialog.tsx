@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { path, request, runTask, toError } from "../../api/client";
-import type { Answer, Failure, Task, Vm } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../../ui";
-import { DataAtRisk } from "./DataAtRisk";
+import { path, request, runTask, toError } from "../../api/client.ts";
+import type { Answer, Failure, Task, Vm } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../../ui/index.ts";
+import { DataAtRisk } from "./DataAtRisk.tsx";
 
 export interface PlannedMove {
   vm: Vm;

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { ApiError, followTask, path, request, toError } from "../../api/client";
-import type { Advice, Answer, Failure, Task, Vm } from "../../api/schema";
-import { capital, count, durationAtMost, list } from "../../lib/format";
-import { newId } from "../../lib/id";
-import { displayName } from "../../lib/names";
-import { useLoad, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
+import { ApiError, followTask, path, request, toError } from "../../api/client.ts";
+import type { Advice, Answer, Failure, Task, Vm } from "../../api/schema.ts";
+import { capital, count, durationAtMost, list } from "../../lib/format.ts";
+import { newId } from "../../lib/id.ts";
+import { displayName } from "../../lib/names.ts";
+import { useLoad, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui/index.ts";
 
 type PlannedVm = Plan["vms"][number];
 

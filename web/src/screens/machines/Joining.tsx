@@ -1,14 +1,14 @@
 // The dialogs for adding a machine to the pool, either with an invite or by admitting its join request.
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Answer, Join } from "../../api/schema";
-import { clock } from "../../lib/format";
-import { isDown } from "../../lib/states";
-import { useAction } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Button, Checkbox, Choices, Copy, Dialog, ErrorNote, FormDialog, Loading, Note, Select, toast } from "../../ui";
-import { RELAY_HINT, RELAY_PORTS } from "./paths";
-import { StickForm } from "./StickForm";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Join } from "../../api/schema.ts";
+import { clock } from "../../lib/format.ts";
+import { isDown } from "../../lib/states.ts";
+import { useAction } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Button, Checkbox, Choices, Copy, Dialog, ErrorNote, FormDialog, Loading, Note, Select, toast } from "../../ui/index.ts";
+import { RELAY_HINT, RELAY_PORTS } from "./paths.ts";
+import { StickForm } from "./StickForm.tsx";
 import "./machines.css";
 
 type Whose = "own" | "rented";

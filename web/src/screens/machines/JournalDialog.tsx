@@ -1,7 +1,7 @@
-import { path } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { Button, Dialog, ErrorNote, Loading } from "../../ui";
+import { path } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { Button, Dialog, ErrorNote, Loading } from "../../ui/index.ts";
 
 const LINES = 500;
 

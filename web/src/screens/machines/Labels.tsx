@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Machine } from "../../api/schema";
-import { useMay } from "../../store/session";
-import { Button, Card, FormDialog, TextField } from "../../ui";
+import { request } from "../../api/client.ts";
+import type { Machine } from "../../api/schema.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, FormDialog, TextField } from "../../ui/index.ts";
 
 const setLabel = (key: string, value: string | null) => request("PATCH", "/v1/labels", { [key]: value });
 

@@ -1,6 +1,6 @@
-import { path, request } from "../../api/client";
-import { Button, FormDialog, Note, toast } from "../../ui";
-import { Words } from "./Joining";
+import { path, request } from "../../api/client.ts";
+import { Button, FormDialog, Note, toast } from "../../ui/index.ts";
+import { Words } from "./Joining.tsx";
 
 export function LockedDiskDialog({
   node,

@@ -1,20 +1,20 @@
-import { path, request } from "../../api/client";
-import type { Latest, Machine } from "../../api/schema";
-import { bytes, percent } from "../../lib/format";
-import { href } from "../../lib/route";
-import { isDown, machineState, runsVms } from "../../lib/states";
-import { useFigures } from "../../store/figures";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { post } from "../../table/bulk";
-import type { BulkAction } from "../../table/BulkDialog";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import type { Filter } from "../../table/view";
-import { Badge } from "../../ui";
-import { DrainDialog } from "./DrainDialog";
-import { FailoverDialog } from "./FailoverDialog";
-import { isStale, machineLine, Signs } from "./Vitals";
+import { path, request } from "../../api/client.ts";
+import type { Latest, Machine } from "../../api/schema.ts";
+import { bytes, percent } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { isDown, machineState, runsVms } from "../../lib/states.ts";
+import { useFigures } from "../../store/figures.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { post } from "../../table/bulk.ts";
+import type { BulkAction } from "../../table/BulkDialog.tsx";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import type { Filter } from "../../table/view.ts";
+import { Badge } from "../../ui/index.ts";
+import { DrainDialog } from "./DrainDialog.tsx";
+import { FailoverDialog } from "./FailoverDialog.tsx";
+import { isStale, machineLine, Signs } from "./Vitals.tsx";
 
 interface Row {
   machine: Machine;

@@ -1,21 +1,21 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Join } from "../../api/schema";
-import { ago, count } from "../../lib/format";
-import { save } from "../../lib/save";
-import { isDown } from "../../lib/states";
-import { useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, Page, toast } from "../../ui";
-import { Releases } from "../releases/Releases";
-import { Opens } from "../shared/Opens";
-import { AdminKeysDialog, InvitesDialog } from "./Access";
-import { AdmitDialog, DenyDialog, InviteDialog, Words } from "./Joining";
-import { MachineScreen } from "./MachineScreen";
-import { MachineTable } from "./MachineTable";
-import { PathMap } from "./PathMap";
-import { SelftestDialog } from "./SelftestDialog";
+import { request } from "../../api/client.ts";
+import type { Join } from "../../api/schema.ts";
+import { ago, count } from "../../lib/format.ts";
+import { save } from "../../lib/save.ts";
+import { isDown } from "../../lib/states.ts";
+import { useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Page, toast } from "../../ui/index.ts";
+import { Releases } from "../releases/Releases.tsx";
+import { Opens } from "../shared/Opens.tsx";
+import { AdminKeysDialog, InvitesDialog } from "./Access.tsx";
+import { AdmitDialog, DenyDialog, InviteDialog, Words } from "./Joining.tsx";
+import { MachineScreen } from "./MachineScreen.tsx";
+import { MachineTable } from "./MachineTable.tsx";
+import { PathMap } from "./PathMap.tsx";
+import { SelftestDialog } from "./SelftestDialog.tsx";
 
 function Joins() {
   const { joins } = usePool();

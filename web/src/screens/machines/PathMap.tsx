@@ -1,12 +1,12 @@
 // Draws the machines on a ring, with the paths between them. Each machine's screen has the same information as a table.
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Answer, Machine } from "../../api/schema";
-import { go } from "../../lib/route";
-import { isDown, machineState } from "../../lib/states";
-import { useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Card, ErrorNote } from "../../ui";
-import { anglesOf, bundle, describe, type Edge, edgesOf, type Kind, KIND_WORDS, KINDS, roundTrip, sitesOf } from "./paths";
+import type { Answer, Machine } from "../../api/schema.ts";
+import { go } from "../../lib/route.ts";
+import { isDown, machineState } from "../../lib/states.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Card, ErrorNote } from "../../ui/index.ts";
+import { anglesOf, bundle, describe, type Edge, edgesOf, type Kind, KIND_WORDS, KINDS, roundTrip, sitesOf } from "./paths.ts";
 
 /** With more machines than this, the names point outwards and the lines are bundled. */
 const FEW = 10;

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { useGet, useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { planMoves, type PlannedMove } from "./DrainDialog";
+import { path } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { useGet, useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { planMoves, type PlannedMove } from "./DrainDialog.tsx";
 
 /** Why a VM cannot be moved, or undefined if it can. For a reboot, VMs are only moved live, and never to a rented machine. */
 function obstacle({ plan, problem }: PlannedMove): string | undefined {

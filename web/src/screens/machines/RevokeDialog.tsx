@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { command } from "../../api/client";
-import { list } from "../../lib/format";
-import { go } from "../../lib/route";
-import { isDown } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui";
-import { DataAtRisk } from "./DataAtRisk";
+import { command } from "../../api/client.ts";
+import { list } from "../../lib/format.ts";
+import { go } from "../../lib/route.ts";
+import { isDown } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui/index.ts";
+import { DataAtRisk } from "./DataAtRisk.tsx";
 
 export function RevokeDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const pool = usePool();

@@ -1,8 +1,8 @@
-import { path, request } from "../../api/client";
-import { usePool } from "../../store/live";
-import { Checkbox, FormDialog, Note } from "../../ui";
-import { useForm } from "../shared/hooks";
-import { RELAY_HINT } from "./paths";
+import { path, request } from "../../api/client.ts";
+import { usePool } from "../../store/live.ts";
+import { Checkbox, FormDialog, Note } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
+import { RELAY_HINT } from "./paths.ts";
 
 const RIGHTS = [
   ["host", "Runs VMs", "Can also store replicas."],

@@ -1,11 +1,11 @@
-import { request } from "../../api/client";
-import type { Answer, Selftest, SelftestMachine, SelftestStep } from "../../api/schema";
-import { count, dateTime, sentenceStart } from "../../lib/format";
-import { newId } from "../../lib/id";
-import { useAction, useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Dialog, ErrorNote, Icon, Note, Prose, TaskProgress } from "../../ui";
+import { request } from "../../api/client.ts";
+import type { Answer, Selftest, SelftestMachine, SelftestStep } from "../../api/schema.ts";
+import { count, dateTime, sentenceStart } from "../../lib/format.ts";
+import { newId } from "../../lib/id.ts";
+import { useAction, useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Dialog, ErrorNote, Icon, Note, Prose, TaskProgress } from "../../ui/index.ts";
 
 const STYLES = { failed: ["bad", "warning"], skipped: ["quiet", "info"], passed: ["good", "check"] } as const;
 

@@ -1,15 +1,15 @@
 // Creates ppn.txt for a PPN OS USB stick. Only the invite comes from the pool; the settings never leave the browser.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { ApiError, request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { useAction } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Button, Checkbox, ErrorNote, Note, TextField } from "../../ui";
-import { useForm } from "../shared/hooks";
-import { RELAY_HINT } from "./paths";
-import { mistakeIn, NO_SETTINGS, stickFile, tidy } from "./stick";
+import { ApiError, request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { useAction } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Button, Checkbox, ErrorNote, Note, TextField } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
+import { RELAY_HINT } from "./paths.ts";
+import { mistakeIn, NO_SETTINGS, stickFile, tidy } from "./stick.ts";
 
 const INVITE_TTL_S = 7 * 24 * 3600;
 

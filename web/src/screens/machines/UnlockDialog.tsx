@@ -1,5 +1,5 @@
-import { path, request } from "../../api/client";
-import { FormDialog, Note, toast } from "../../ui";
+import { path, request } from "../../api/client.ts";
+import { FormDialog, Note, toast } from "../../ui/index.ts";
 
 export function UnlockDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const unlock = async () => {

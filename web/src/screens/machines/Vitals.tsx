@@ -1,10 +1,10 @@
-import type { Latest, Machine } from "../../api/schema";
-import { bytes, count, percent } from "../../lib/format";
-import { isDown, isRented, runsVms, type Tone } from "../../lib/states";
-import { now } from "../../store/live";
-import { Icon, type IconName, Meter } from "../../ui";
-import { sealState } from "../shared/sealing";
-import { packagesAreOld, packagesText, updatesText } from "./updates";
+import type { Latest, Machine } from "../../api/schema.ts";
+import { bytes, count, percent } from "../../lib/format.ts";
+import { isDown, isRented, runsVms, type Tone } from "../../lib/states.ts";
+import { now } from "../../store/live.ts";
+import { Icon, type IconName, Meter } from "../../ui/index.ts";
+import { sealState } from "../shared/sealing.ts";
+import { packagesAreOld, packagesText, updatesText } from "./updates.ts";
 
 interface Props {
   machine: Machine;

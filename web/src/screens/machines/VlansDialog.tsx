@@ -1,14 +1,14 @@
 import { useState } from "preact/hooks";
-import { ApiError, path, request } from "../../api/client";
-import type { Machine } from "../../api/schema";
-import { list } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { isDown } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { FormDialog, Note, TextField } from "../../ui";
-import { readVlans, VLAN_MAX } from "../shared/lan";
-import { Opens } from "../shared/Opens";
+import { ApiError, path, request } from "../../api/client.ts";
+import type { Machine } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { isDown } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { FormDialog, Note, TextField } from "../../ui/index.ts";
+import { readVlans, VLAN_MAX } from "../shared/lan.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 const VLANS_MAX = 12;
 

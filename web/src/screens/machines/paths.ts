@@ -1,7 +1,7 @@
 // Converts the paths that each machine reports into the edges and positions on the map. Pure.
-import type { Answer, Machine } from "../../api/schema";
-import { count } from "../../lib/format";
-import { isDown } from "../../lib/states";
+import type { Answer, Machine } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { isDown } from "../../lib/states.ts";
 
 export type Path = PathRow["paths"][number];
 

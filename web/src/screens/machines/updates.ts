@@ -1,6 +1,6 @@
 // Describes a machine's pending updates. Pure.
-import type { Os, Updates } from "../../api/schema";
-import { count, duration } from "../../lib/format";
+import type { Os, Updates } from "../../api/schema.ts";
+import { count, duration } from "../../lib/format.ts";
 
 /** Debian publishes new package lists every few days, so older lists mean that apt has not checked for updates. */
 const STALE_MS = 14 * 24 * 3600_000;

@@ -1,25 +1,34 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { ApiError, approveUpload, path } from "../../api/client";
-import { useCell } from "../../lib/cell";
-import { bytes, count, list } from "../../lib/format";
-import { go } from "../../lib/route";
-import { hasKvm } from "../../lib/states";
-import { checkImportLimit, type ImportJob, imports, isActive, removeImport, resultOf, retryImport, startImport } from "../../store/imports";
-import { usePool } from "../../store/live";
-import { useSession } from "../../store/session";
-import { Button, Checkbox, Field, FormDialog, Note, Progress, Select, TextField, toast } from "../../ui";
-import { checkUploadSpace, type Ovf } from "../shared/AddImage";
-import { BlockInternet } from "../shared/FirewallFields";
-import { useForm, useLifetime } from "../shared/hooks";
-import { LanFields } from "../shared/LanFields";
-import { checkedName, freeName, nameLike } from "../shared/names";
-import { Opens } from "../shared/Opens";
-import { ThinDisk } from "../shared/ThinDisk";
-import { tar, withOvf } from "./bundle";
-import { askPlacement, checkPlacement } from "./create";
-import { DEFAULT_IMPORT_FORM, fileNameOf, formOf, hasOvf, type ImportForm, optionsOf, stepOf } from "./importForm";
-import { diskFiles, importDemand, ImportPlan, usePreview } from "./ImportPlan";
+import { ApiError, approveUpload, path } from "../../api/client.ts";
+import { useCell } from "../../lib/cell.ts";
+import { bytes, count, list } from "../../lib/format.ts";
+import { go } from "../../lib/route.ts";
+import { hasKvm } from "../../lib/states.ts";
+import {
+  checkImportLimit,
+  type ImportJob,
+  imports,
+  isActive,
+  removeImport,
+  resultOf,
+  retryImport,
+  startImport,
+} from "../../store/imports.ts";
+import { usePool } from "../../store/live.ts";
+import { useSession } from "../../store/session.ts";
+import { Button, Checkbox, Field, FormDialog, Note, Progress, Select, TextField, toast } from "../../ui/index.ts";
+import { checkUploadSpace, type Ovf } from "../shared/AddImage.tsx";
+import { BlockInternet } from "../shared/FirewallFields.tsx";
+import { useForm, useLifetime } from "../shared/hooks.ts";
+import { LanFields } from "../shared/LanFields.tsx";
+import { checkedName, freeName, nameLike } from "../shared/names.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { ThinDisk } from "../shared/ThinDisk.tsx";
+import { tar, withOvf } from "./bundle.ts";
+import { askPlacement, checkPlacement } from "./create.ts";
+import { DEFAULT_IMPORT_FORM, fileNameOf, formOf, hasOvf, type ImportForm, optionsOf, stepOf } from "./importForm.ts";
+import { diskFiles, importDemand, ImportPlan, usePreview } from "./ImportPlan.tsx";
 
 type Fields = ReturnType<typeof useForm<ImportForm>>;
 

@@ -1,11 +1,11 @@
-import { type ApiError, toError, upload } from "../../api/client";
-import { MIB } from "../../lib/format";
-import type { Shown } from "../../lib/states";
-import { useLoad } from "../../store/hooks";
-import { Badge, ErrorNote, Loading, Note } from "../../ui";
-import { firstPart } from "./bundle";
-import { type ImportForm, MEMORY_MIN_MIB, memoryMib, networkOf } from "./importForm";
-import { Placement } from "./Placement";
+import { type ApiError, toError, upload } from "../../api/client.ts";
+import { MIB } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Badge, ErrorNote, Loading, Note } from "../../ui/index.ts";
+import { firstPart } from "./bundle.ts";
+import { type ImportForm, MEMORY_MIN_MIB, memoryMib, networkOf } from "./importForm.ts";
+import { Placement } from "./Placement.tsx";
 
 interface Item {
   subject: string;

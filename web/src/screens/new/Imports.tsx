@@ -1,13 +1,13 @@
 import { useEffect, useState } from "preact/hooks";
-import { useCell } from "../../lib/cell";
-import { bytes, duration } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useTick } from "../../store/hooks";
-import { type ImportJob, imports, isActive, refreshImports, removeImport } from "../../store/imports";
-import { useMay } from "../../store/session";
-import { Button, Card, ErrorNote, Progress } from "../../ui";
-import { RetryDialog } from "./Import";
-import { fileNameOf, stepOf } from "./importForm";
+import { useCell } from "../../lib/cell.ts";
+import { bytes, duration } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useTick } from "../../store/hooks.ts";
+import { type ImportJob, imports, isActive, refreshImports, removeImport } from "../../store/imports.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, ErrorNote, Progress } from "../../ui/index.ts";
+import { RetryDialog } from "./Import.tsx";
+import { fileNameOf, stepOf } from "./importForm.ts";
 import "./new.css";
 
 const REFRESH_MS = 15_000;

@@ -1,16 +1,30 @@
 import { useState } from "preact/hooks";
-import { command, commandWithNotes, toError } from "../../api/client";
-import type { Vm } from "../../api/schema";
-import { GIB } from "../../lib/format";
-import { go, href } from "../../lib/route";
-import { hasKvm, runsVms } from "../../lib/states";
-import { useAction, useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Button, Card, Checkbox, ErrorNote, Field, Loading, Note, Page, Progress, Prose, Select, TextField, toast } from "../../ui";
-import type { Step } from "../shared/AddImage";
-import { FOLDERS_RECIPE } from "../shared/apps";
-import { machineOptions, useForm, useLifetime } from "../shared/hooks";
-import { freeName, isName, nameAdvice } from "../shared/names";
+import { command, commandWithNotes, toError } from "../../api/client.ts";
+import type { Vm } from "../../api/schema.ts";
+import { GIB } from "../../lib/format.ts";
+import { go, href } from "../../lib/route.ts";
+import { hasKvm, runsVms } from "../../lib/states.ts";
+import { useAction, useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import {
+  Button,
+  Card,
+  Checkbox,
+  ErrorNote,
+  Field,
+  Loading,
+  Note,
+  Page,
+  Progress,
+  Prose,
+  Select,
+  TextField,
+  toast,
+} from "../../ui/index.ts";
+import type { Step } from "../shared/AddImage.tsx";
+import { FOLDERS_RECIPE } from "../shared/apps.ts";
+import { machineOptions, useForm, useLifetime } from "../shared/hooks.ts";
+import { freeName, isName, nameAdvice } from "../shared/names.ts";
 import {
   type AppForm,
   askedSettings,
@@ -23,7 +37,7 @@ import {
   textOf,
   upCommand,
   warnings,
-} from "./recipes";
+} from "./recipes.ts";
 
 type Fields = ReturnType<typeof useForm<AppForm>>;
 

@@ -1,10 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
-import type { Row } from "../../api/schema";
-import { count, list } from "../../lib/format";
-import { useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { ErrorNote, Loading, Note, Prose } from "../../ui";
-import { askPlacement } from "./create";
+import type { Row } from "../../api/schema.ts";
+import { count, list } from "../../lib/format.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { ErrorNote, Loading, Note, Prose } from "../../ui/index.ts";
+import { askPlacement } from "./create.ts";
 
 const TYPING_PAUSE_MS = 200;
 const ROWS_MAX = 12;

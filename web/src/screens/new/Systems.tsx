@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
-import type { Image } from "../../api/schema";
-import { bytes } from "../../lib/format";
-import { Button, Choices } from "../../ui";
-import { isIso } from "../shared/images";
-import { namedImages } from "../shared/names";
+import type { Image } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
+import { Button, Choices } from "../../ui/index.ts";
+import { isIso } from "../shared/images.ts";
+import { namedImages } from "../shared/names.ts";
 
 export interface Offer {
   name: string;

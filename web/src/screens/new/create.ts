@@ -1,9 +1,9 @@
-import { ApiError, command, request, stream } from "../../api/client";
-import type { Answer, Line, Row, Vm } from "../../api/schema";
-import type { Step } from "../shared/AddImage";
-import { checkedName } from "../shared/names";
-import { Once } from "../shared/once";
-import { demand, readKeys, type VmForm } from "./form";
+import { ApiError, command, request, stream } from "../../api/client.ts";
+import type { Answer, Line, Row, Vm } from "../../api/schema.ts";
+import type { Step } from "../shared/AddImage.tsx";
+import { checkedName } from "../shared/names.ts";
+import { Once } from "../shared/once.ts";
+import { demand, readKeys, type VmForm } from "./form.ts";
 
 export const askPlacement = async (body: object, signal?: AbortSignal): Promise<Row[]> =>
   (await request<Answer<"placement">>("POST", "/v1/placement", body, signal)).nodes;

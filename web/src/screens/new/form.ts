@@ -1,11 +1,11 @@
 // Converts the form for a new VM into a request. Pure.
-import { ApiError } from "../../api/client";
-import { GIB } from "../../lib/format";
-import { readTags } from "../../lib/tags";
-import { firewallChanges, isRestricted, typedFirewall, type TypedFirewall } from "../shared/firewall";
-import { lanChanges, type TypedLan, typedLan, unlessRestricted } from "../shared/lan";
-import { dataDiskChanges, readSize, type Size, type TypedSize } from "../shared/sizes";
-import { tuningChanges, typedTuning, type TypedTuning } from "../shared/tuning";
+import { ApiError } from "../../api/client.ts";
+import { GIB } from "../../lib/format.ts";
+import { readTags } from "../../lib/tags.ts";
+import { firewallChanges, isRestricted, typedFirewall, type TypedFirewall } from "../shared/firewall.ts";
+import { lanChanges, type TypedLan, typedLan, unlessRestricted } from "../shared/lan.ts";
+import { dataDiskChanges, readSize, type Size, type TypedSize } from "../shared/sizes.ts";
+import { tuningChanges, typedTuning, type TypedTuning } from "../shared/tuning.ts";
 
 export interface VmForm {
   system: string;

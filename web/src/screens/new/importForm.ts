@@ -1,8 +1,8 @@
 // Converts between the form of an import and the query of its request, and describes its progress. Pure.
-import { bytes } from "../../lib/format";
-import type { ImportJob } from "../../store/imports";
-import type { Step } from "../shared/AddImage";
-import { lanChanges, typedLan, unlessRestricted } from "../shared/lan";
+import { bytes } from "../../lib/format.ts";
+import type { ImportJob } from "../../store/imports.ts";
+import type { Step } from "../shared/AddImage.tsx";
+import { lanChanges, typedLan, unlessRestricted } from "../shared/lan.ts";
 
 export const MEMORY_MIN_MIB = 64;
 

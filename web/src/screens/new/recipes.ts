@@ -1,8 +1,8 @@
 // Converts the form for a new app into the command that creates it. Pure.
-import { ApiError } from "../../api/client";
-import type { Failure } from "../../api/schema";
-import { GIB, MIB } from "../../lib/format";
-import { checkedName } from "../shared/names";
+import { ApiError } from "../../api/client.ts";
+import type { Failure } from "../../api/schema.ts";
+import { GIB, MIB } from "../../lib/format.ts";
+import { checkedName } from "../shared/names.ts";
 
 /** The same as WEB_COMMAND_BODY_MAX in ppn-web. */
 const BODY_MAX = 256 * 1024;

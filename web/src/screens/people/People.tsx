@@ -1,26 +1,26 @@
 // The list of people, and each person's screen with their logins, folders and devices.
 import { useEffect, useState } from "preact/hooks";
-import { toError } from "../../api/client";
-import type { Person, Vm } from "../../api/schema";
-import { count } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { go, href, parseRoute } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import { Card, Empty, ErrorNote, Loading, Note, Page, Select, toast } from "../../ui";
-import { LoginsDialog } from "../app/Logins";
-import { Asking } from "../app/Parts";
-import { type Access, accessOf, accessOptions, actionsOf, type Entry, SUSPENDED_HINT } from "../app/status";
-import { type App, useApp } from "../app/useApp";
-import { Devices } from "../settings/Devices";
-import { FOLDERS_RECIPE, isShare } from "../shared/apps";
-import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm";
-import { SuspendedLogins, Suspensions } from "./Suspended";
-import { usePeople } from "./usePeople";
+import { toError } from "../../api/client.ts";
+import type { Person, Vm } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { go, href, parseRoute } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import { Card, Empty, ErrorNote, Loading, Note, Page, Select, toast } from "../../ui/index.ts";
+import { LoginsDialog } from "../app/Logins.tsx";
+import { Asking } from "../app/Parts.tsx";
+import { type Access, accessOf, accessOptions, actionsOf, type Entry, SUSPENDED_HINT } from "../app/status.ts";
+import { type App, useApp } from "../app/useApp.ts";
+import { Devices } from "../settings/Devices.tsx";
+import { FOLDERS_RECIPE, isShare } from "../shared/apps.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm.tsx";
+import { SuspendedLogins, Suspensions } from "./Suspended.tsx";
+import { usePeople } from "./usePeople.ts";
 
 function Uses({ person }: { person: Person }) {
   const { vms } = usePool();

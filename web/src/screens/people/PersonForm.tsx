@@ -1,18 +1,18 @@
 // The dialogs that add, change and remove a person.
 import { useState } from "preact/hooks";
-import { command, path, request } from "../../api/client";
-import type { Answer, Person, Vm } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { Button, Dialog, FormDialog, LinkButton, Note, TextField, toast } from "../../ui";
-import { AppAddress } from "../app/AppAddress";
-import { Logins } from "../app/Logins";
-import { publishedShare } from "../app/office";
-import { useApp } from "../app/useApp";
-import { Opens } from "../shared/Opens";
-import { usePorts } from "../vm/Address";
-import { type Access, VmAccess } from "./VmAccess";
+import { command, path, request } from "../../api/client.ts";
+import type { Answer, Person, Vm } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { Button, Dialog, FormDialog, LinkButton, Note, TextField, toast } from "../../ui/index.ts";
+import { AppAddress } from "../app/AppAddress.tsx";
+import { Logins } from "../app/Logins.tsx";
+import { publishedShare } from "../app/office.ts";
+import { useApp } from "../app/useApp.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { usePorts } from "../vm/Address.tsx";
+import { type Access, VmAccess } from "./VmAccess.tsx";
 
 export const appsOf = (person: Person, vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && person.vms.some(({ id }) => id === vm.id));
 

@@ -1,11 +1,11 @@
 // Shows who is locked out of the shared folders, and offers to let them back in.
-import type { Vm } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { Note } from "../../ui";
-import { ActionsOf } from "../app/Actions";
-import { Asking } from "../app/Parts";
-import { type App, useApp } from "../app/useApp";
-import { suspendedLogins } from "../app/versions";
+import type { Vm } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { Note } from "../../ui/index.ts";
+import { ActionsOf } from "../app/Actions.tsx";
+import { Asking } from "../app/Parts.tsx";
+import { type App, useApp } from "../app/useApp.ts";
+import { suspendedLogins } from "../app/versions.ts";
 
 /** With `person`, only that person's login is shown. */
 export function Suspensions({ app, person }: { app: App; person?: string }) {

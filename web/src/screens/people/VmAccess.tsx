@@ -1,8 +1,8 @@
 // Chooses the VMs that a person may use.
 import { useState } from "preact/hooks";
-import { count } from "../../lib/format";
-import { search } from "../../lib/search";
-import { Button, Checkbox, Search } from "../../ui";
+import { count } from "../../lib/format.ts";
+import { search } from "../../lib/search.ts";
+import { Button, Checkbox, Search } from "../../ui/index.ts";
 import "./access.css";
 
 /** A list of this length fits in the dialog, and needs no filter. */

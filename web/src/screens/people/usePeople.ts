@@ -1,6 +1,6 @@
-import type { Answer } from "../../api/schema";
-import { type Loaded, useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
+import type { Answer } from "../../api/schema.ts";
+import { type Loaded, useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
 
 /** No event reports changes to people. */
 const POLL_MS = 5000;

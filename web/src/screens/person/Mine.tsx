@@ -1,18 +1,18 @@
 // The web UI for a person's device. Such a device does not receive events, so it polls.
 import { useEffect, useState } from "preact/hooks";
-import type { Answer, Vm } from "../../api/schema";
-import { href, useRoute } from "../../lib/route";
-import { vmState } from "../../lib/states";
-import { useGet, useTick } from "../../store/hooks";
-import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui";
-import { Toasts } from "../../ui/Toasts";
-import { Console, type ConsoleKind } from "../console/Console";
-import { isShare } from "../shared/apps";
-import { Trust } from "../shared/Trust";
-import { TunnelHints } from "../shared/TunnelHints";
-import { Power } from "../vm/Power";
-import { isOutOfReach } from "../vm/words";
-import { MyApp } from "./MyApp";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { href, useRoute } from "../../lib/route.ts";
+import { vmState } from "../../lib/states.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui/index.ts";
+import { Toasts } from "../../ui/Toasts.tsx";
+import { Console, type ConsoleKind } from "../console/Console.tsx";
+import { isShare } from "../shared/apps.ts";
+import { Trust } from "../shared/Trust.tsx";
+import { TunnelHints } from "../shared/TunnelHints.tsx";
+import { Power } from "../vm/Power.tsx";
+import { isOutOfReach } from "../vm/words.ts";
+import { MyApp } from "./MyApp.tsx";
 import "./person.css";
 
 const POLL_MS = 2000;

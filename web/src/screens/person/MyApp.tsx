@@ -1,15 +1,15 @@
 // An app as a person sees it, with its address and their login and folders.
-import { displayName } from "../../lib/names";
-import { Note } from "../../ui";
-import { ActionsOf } from "../app/Actions";
-import { AppAddress } from "../app/AppAddress";
-import { LoginsDialog } from "../app/Logins";
-import type { Reachable } from "../app/office";
-import { Buttons, EntryFacts, EntryName } from "../app/Parts";
-import { ACCESS_WORDS, accessOf } from "../app/status";
-import { type AppVm, useApp } from "../app/useApp";
-import { isShare } from "../shared/apps";
-import { Opens } from "../shared/Opens";
+import { displayName } from "../../lib/names.ts";
+import { Note } from "../../ui/index.ts";
+import { ActionsOf } from "../app/Actions.tsx";
+import { AppAddress } from "../app/AppAddress.tsx";
+import { LoginsDialog } from "../app/Logins.tsx";
+import type { Reachable } from "../app/office.ts";
+import { Buttons, EntryFacts, EntryName } from "../app/Parts.tsx";
+import { ACCESS_WORDS, accessOf } from "../app/status.ts";
+import { type AppVm, useApp } from "../app/useApp.ts";
+import { isShare } from "../shared/apps.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_address?: string }; person: string }) {
   const app = useApp(vm, true, person);

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import type { Problem } from "../../api/schema";
-import { problemsOf } from "../../lib/older";
-import { usePool } from "../../store/live";
-import { Button, Card } from "../../ui";
-import { ProblemRow } from "./ProblemRow";
-import { byUrgency, firstRows, keyOf } from "./rows";
+import type { Problem } from "../../api/schema.ts";
+import { problemsOf } from "../../lib/older.ts";
+import { usePool } from "../../store/live.ts";
+import { Button, Card } from "../../ui/index.ts";
+import { ProblemRow } from "./ProblemRow.tsx";
+import { byUrgency, firstRows, keyOf } from "./rows.ts";
 
 function Problems({ problems, leftOut = 0, withReason }: { problems: Problem[]; leftOut?: number; withReason?: boolean }) {
   const [showAll, setShowAll] = useState(false);

@@ -1,9 +1,9 @@
 import { useId, useState } from "preact/hooks";
-import type { Shown } from "../../lib/older";
-import { controlFor } from "../../lib/steps";
-import { Prose, StepButton, useReader } from "../../ui/Advice";
-import { helpOf, TONES } from "./rows";
-import { type Detail, wordingOf } from "./wording";
+import type { Shown } from "../../lib/older.ts";
+import { controlFor } from "../../lib/steps.ts";
+import { Prose, StepButton, useReader } from "../../ui/Advice.tsx";
+import { helpOf, TONES } from "./rows.ts";
+import { type Detail, wordingOf } from "./wording.ts";
 import "./problems.css";
 
 const SEVERITIES = { error: "Error", warning: "Warning", info: "Hint" };

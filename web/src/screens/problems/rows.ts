@@ -1,11 +1,11 @@
 // Orders and groups the daemon's problems for a list. Pure.
-import type { Problem } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { problemsOf } from "../../lib/older";
-import { href } from "../../lib/route";
-import type { Tone } from "../../lib/states";
-import type { StepControl } from "../../lib/steps";
-import { findVm, type Pool, vmKey } from "../../store/pool";
+import type { Problem } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { problemsOf } from "../../lib/older.ts";
+import { href } from "../../lib/route.ts";
+import type { Tone } from "../../lib/states.ts";
+import type { StepControl } from "../../lib/steps.ts";
+import { findVm, type Pool, vmKey } from "../../store/pool.ts";
 
 export const ROWS_AT_FIRST = 3;
 export const TONES: Record<Problem["severity"], Tone> = { error: "bad", warning: "warn", info: "quiet" };

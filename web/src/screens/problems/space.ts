@@ -1,6 +1,6 @@
 // Says what fills the disk of a machine that is short of space. Pure.
-import type { DiskSpace, Problem } from "../../api/schema";
-import { bytes, list, MIB } from "../../lib/format";
+import type { DiskSpace, Problem } from "../../api/schema.ts";
+import { bytes, list, MIB } from "../../lib/format.ts";
 
 type Uses = [field: keyof DiskSpace, words: string][];
 

@@ -1,5 +1,5 @@
 // The form of a problem's text. The tables are in texts/, and wording.ts applies them.
-import type { Problem } from "../../api/schema";
+import type { Problem } from "../../api/schema.ts";
 
 /**
  * In each string, "{name}" is the problem's subject, and any other "{word}" is one of its values. A part in [] is left out if a value in

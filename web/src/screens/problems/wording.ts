@@ -1,15 +1,15 @@
 // Chooses the text for a problem, and fills it from the problem's data. Pure.
-import type { Problem, Step } from "../../api/schema";
-import { capital, list, sentenceStart } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { mentions } from "../../lib/message";
-import type { Shown } from "../../lib/older";
-import { controlFor, isButton, type Reader, type StepControl } from "../../lib/steps";
-import type { Pool } from "../../store/pool";
-import { subjectLink } from "./rows";
-import { spaceText } from "./space";
-import type { Condition, Text } from "./text";
-import { TEXTS } from "./texts";
+import type { Problem, Step } from "../../api/schema.ts";
+import { capital, list, sentenceStart } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { mentions } from "../../lib/message.ts";
+import type { Shown } from "../../lib/older.ts";
+import { controlFor, isButton, type Reader, type StepControl } from "../../lib/steps.ts";
+import type { Pool } from "../../store/pool.ts";
+import { subjectLink } from "./rows.ts";
+import { spaceText } from "./space.ts";
+import type { Condition, Text } from "./text.ts";
+import { TEXTS } from "./texts/index.ts";
 
 /** A paragraph of the details. The controls of its steps follow it. */
 export interface Detail {

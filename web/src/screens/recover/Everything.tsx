@@ -1,18 +1,18 @@
 // Leads from a pool's backups to the restore of the whole pool.
 import { useState } from "preact/hooks";
-import type { Answer, BackupDestination, UsbDisk } from "../../api/schema";
-import { list } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useAction, useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay, useSession } from "../../store/session";
-import { Button, Card, ErrorNote, Facts, Loading, Note, Page } from "../../ui";
-import { AddDestination, addDestination } from "../backups/AddDestination";
-import { LastRestore, RestoreAll, useLastRestore } from "../backups/RestoreAll";
-import { destinationTitle, diskTitle, holdsBackups, usablePath } from "../backups/usb";
-import { isUsb } from "../backups/plan";
-import { Opens } from "../shared/Opens";
-import { useBackupDisks } from "./useBackupDisks";
+import type { Answer, BackupDestination, UsbDisk } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useAction, useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay, useSession } from "../../store/session.ts";
+import { Button, Card, ErrorNote, Facts, Loading, Note, Page } from "../../ui/index.ts";
+import { AddDestination, addDestination } from "../backups/AddDestination.tsx";
+import { LastRestore, RestoreAll, useLastRestore } from "../backups/RestoreAll.tsx";
+import { destinationTitle, diskTitle, holdsBackups, usablePath } from "../backups/usb.ts";
+import { isUsb } from "../backups/plan.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { useBackupDisks } from "./useBackupDisks.ts";
 
 const locationOf = (disk: UsbDisk) => `${disk.node}:${usablePath(disk) ?? ""}`;
 

@@ -1,12 +1,12 @@
-import type { Vm } from "../../api/schema";
-import { count, dateTime } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { hasReplica } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, Empty, LinkButton, Page } from "../../ui";
-import { StepButton } from "../../ui/Advice";
+import type { Vm } from "../../api/schema.ts";
+import { count, dateTime } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, Empty, LinkButton, Page } from "../../ui/index.ts";
+import { StepButton } from "../../ui/Advice.tsx";
 
 function remains(vm: Vm): string {
   if (hasReplica(vm)) return `Its replica is on ${vm.copy_node ?? ""}${vm.replica_down ? ", which is also down" : ""}.`;

@@ -1,4 +1,4 @@
-import { Icon, type IconName } from "../../ui";
+import { Icon, type IconName } from "../../ui/index.ts";
 
 export interface Option {
   href: string;

@@ -1,14 +1,14 @@
 // Asks what was lost, and selects the screen that brings it back.
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { Page } from "../../ui";
-import { isShare } from "../shared/apps";
-import { Everything } from "./Everything";
-import { LostMachine } from "./LostMachine";
-import { type Option, Options } from "./Options";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { Page } from "../../ui/index.ts";
+import { isShare } from "../shared/apps.ts";
+import { Everything } from "./Everything.tsx";
+import { LostMachine } from "./LostMachine.tsx";
+import { type Option, Options } from "./Options.tsx";
 import "./recover.css";
-import { VmChoice } from "./VmChoice";
-import { VmTimeline } from "./VmTimeline";
+import { VmChoice } from "./VmChoice.tsx";
+import { VmTimeline } from "./VmTimeline.tsx";
 
 function Question() {
   const hasFolders = usePool().vms.some(isShare);

@@ -1,7 +1,7 @@
-import { href } from "../../lib/route";
-import { LinkButton } from "../../ui";
-import { diskTitle, holdsBackups } from "../backups/usb";
-import { useBackupDisks } from "./useBackupDisks";
+import { href } from "../../lib/route.ts";
+import { LinkButton } from "../../ui/index.ts";
+import { diskTitle, holdsBackups } from "../backups/usb.ts";
+import { useBackupDisks } from "./useBackupDisks.ts";
 
 /** For a pool without VMs, which may be the replacement for one that was lost. */
 export function RestoreOffer() {

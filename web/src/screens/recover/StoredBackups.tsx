@@ -1,9 +1,9 @@
 import { useEffect, useState } from "preact/hooks";
-import { path, request, toError } from "../../api/client";
-import type { Answer, Backup, Failure } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { ErrorNote, Loading, Note, Prose } from "../../ui";
-import { destinationName, type StoredBackup } from "./sources";
+import { path, request, toError } from "../../api/client.ts";
+import type { Answer, Backup, Failure } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { ErrorNote, Loading, Note, Prose } from "../../ui/index.ts";
+import { destinationName, type StoredBackup } from "./sources.ts";
 
 /** A destination can take minutes to respond, and a browser allows only six connections. */
 const LISTINGS_AT_ONCE = 2;

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { clock, count } from "../../lib/format";
-import { Button } from "../../ui";
-import { byDay, type Moment, shortened } from "./moments";
+import { clock, count } from "../../lib/format.ts";
+import { Button } from "../../ui/index.ts";
+import { byDay, type Moment, shortened } from "./moments.ts";
 import "./timeline.css";
 
 interface Props<T> {

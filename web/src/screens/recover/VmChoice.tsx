@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { Empty, ErrorNote, LinkButton, Page, Search, Section } from "../../ui";
-import { useTrash } from "../settings/Trash";
-import { Options } from "./Options";
-import { type Candidate, candidates } from "./sources";
-import { useStoredBackups } from "./StoredBackups";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { Empty, ErrorNote, LinkButton, Page, Search, Section } from "../../ui/index.ts";
+import { useTrash } from "../settings/Trash.tsx";
+import { Options } from "./Options.tsx";
+import { type Candidate, candidates } from "./sources.ts";
+import { useStoredBackups } from "./StoredBackups.tsx";
 
 const SHOWN_MAX = 20;
 

@@ -1,19 +1,19 @@
 // The timeline of one VM. Picking a time opens the dialog that restores the VM, or that shows its files.
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, Vm } from "../../api/schema";
-import { dateTime, list } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useGet } from "../../store/hooks";
-import { now, usePool } from "../../store/live";
-import { type May, useMay } from "../../store/session";
-import { Card, Dialog, Empty, ErrorNote, LinkButton, Loading, Note, Page } from "../../ui";
-import { Restore } from "../backups/Restore";
-import { FailoverDialog } from "../machines/FailoverDialog";
-import { RestoreFromTrash, useTrash } from "../settings/Trash";
-import { Files } from "../shared/Files";
-import { Restore as RestorePoint } from "../vm/RecoveryPoints";
-import { Browse, Revert } from "../vm/Snapshots";
+import { path } from "../../api/client.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { dateTime, list } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useGet } from "../../store/hooks.ts";
+import { now, usePool } from "../../store/live.ts";
+import { type May, useMay } from "../../store/session.ts";
+import { Card, Dialog, Empty, ErrorNote, LinkButton, Loading, Note, Page } from "../../ui/index.ts";
+import { Restore } from "../backups/Restore.tsx";
+import { FailoverDialog } from "../machines/FailoverDialog.tsx";
+import { RestoreFromTrash, useTrash } from "../settings/Trash.tsx";
+import { Files } from "../shared/Files.tsx";
+import { Restore as RestorePoint } from "../vm/RecoveryPoints.tsx";
+import { Browse, Revert } from "../vm/Snapshots.tsx";
 import {
   backupMoments,
   candidates,
@@ -24,9 +24,9 @@ import {
   type StoredBackup,
   trashMoments,
   type VmMoment,
-} from "./sources";
-import { useStoredBackups } from "./StoredBackups";
-import { Timeline } from "./Timeline";
+} from "./sources.ts";
+import { useStoredBackups } from "./StoredBackups.tsx";
+import { Timeline } from "./Timeline.tsx";
 
 interface Props {
   what: "vm" | "file";

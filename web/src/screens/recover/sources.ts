@@ -1,10 +1,10 @@
 // Turns snapshots, recovery points, replicas, the trash and backups into the moments of one timeline. Pure.
-import type { Backup, BackupDestination, RecoveryPoint, Snapshot, Vm } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { displayName } from "../../lib/names";
-import { hasReplica } from "../../lib/states";
-import { isUsb } from "../backups/plan";
-import type { Moment } from "./moments";
+import type { Backup, BackupDestination, RecoveryPoint, Snapshot, Vm } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { displayName } from "../../lib/names.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { isUsb } from "../backups/plan.ts";
+import type { Moment } from "./moments.ts";
 
 export interface StoredBackup {
   backup: Backup;

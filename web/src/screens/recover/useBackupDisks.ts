@@ -1,6 +1,6 @@
-import type { Answer } from "../../api/schema";
-import { useGet, useTick } from "../../store/hooks";
-import { backupDisks } from "../backups/usb";
+import type { Answer } from "../../api/schema.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { backupDisks } from "../backups/usb.ts";
 
 const POLL_MS = 5000;
 

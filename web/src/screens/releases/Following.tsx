@@ -1,13 +1,13 @@
 // Shows which release feed the pool follows, and the result of the last check.
-import { request } from "../../api/client";
-import type { Feed } from "../../api/schema";
-import { ago, dateTime } from "../../lib/format";
-import { useNow } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Facts, FormDialog, Note, TextField } from "../../ui";
-import { useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { feedState, proposed } from "./feed";
+import { request } from "../../api/client.ts";
+import type { Feed } from "../../api/schema.ts";
+import { ago, dateTime } from "../../lib/format.ts";
+import { useNow } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, Facts, FormDialog, Note, TextField } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { feedState, proposed } from "./feed.ts";
 
 const URL = "/v1/upgrade/feed";
 

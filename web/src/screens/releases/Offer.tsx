@@ -1,16 +1,16 @@
 // The release that the feed offers. Its notes and names are untrusted text, so they are not rendered with Prose.
-import { request } from "../../api/client";
-import type { Feed, FeedRelease } from "../../api/schema";
-import { ago, bytes } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, Note, Progress } from "../../ui";
-import { isPinned } from "../shared/sealing";
+import { request } from "../../api/client.ts";
+import type { Feed, FeedRelease } from "../../api/schema.ts";
+import { ago, bytes } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Note, Progress } from "../../ui/index.ts";
+import { isPinned } from "../shared/sealing.ts";
 import "../shared/shared.css";
-import { useSealing } from "../shared/useSealing";
-import { changesText, knownFirst, offerOf, sealedWarning, unwrapped } from "./feed";
+import { useSealing } from "../shared/useSealing.ts";
+import { changesText, knownFirst, offerOf, sealedWarning, unwrapped } from "./feed.ts";
 import "./releases.css";
 
 function Changes({ release: { changes, compared_with: node } }: { release: FeedRelease }) {

@@ -1,12 +1,12 @@
 // Selects the cards about PPN OS releases for each screen.
 import { useEffect, useState } from "preact/hooks";
-import type { Upgrade } from "../../api/schema";
-import { useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { ErrorNote, Loading, Note } from "../../ui";
-import { Following } from "./Following";
-import { Offer } from "./Offer";
-import { UpgradeCard } from "./Upgrade";
+import type { Upgrade } from "../../api/schema.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { ErrorNote, Loading, Note } from "../../ui/index.ts";
+import { Following } from "./Following.tsx";
+import { Offer } from "./Offer.tsx";
+import { UpgradeCard } from "./Upgrade.tsx";
 
 /** No event reports the progress of a download or an upgrade. */
 const POLL_MS = 3000;

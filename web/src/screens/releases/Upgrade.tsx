@@ -1,14 +1,14 @@
 import { useState } from "preact/hooks";
-import { ApiError, request, upload } from "../../api/client";
-import type { Answer, Upgrade } from "../../api/schema";
-import { ago, bytes, capital, list } from "../../lib/format";
-import { href } from "../../lib/route";
-import type { Tone } from "../../lib/states";
-import { useAction, useNow } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, ErrorNote, Facts, Field, FormDialog, Note, Progress } from "../../ui";
-import { packagesText } from "../machines/updates";
-import { useLifetime } from "../shared/hooks";
+import { ApiError, request, upload } from "../../api/client.ts";
+import type { Answer, Upgrade } from "../../api/schema.ts";
+import { ago, bytes, capital, list } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import type { Tone } from "../../lib/states.ts";
+import { useAction, useNow } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, ErrorNote, Facts, Field, FormDialog, Note, Progress } from "../../ui/index.ts";
+import { packagesText } from "../machines/updates.ts";
+import { useLifetime } from "../shared/hooks.ts";
 
 const RELEASE_MAX_BYTES = 2 ** 31;
 /** In any state that is not listed, the machine has not finished installing the approved release. */

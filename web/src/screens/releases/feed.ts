@@ -1,8 +1,8 @@
 // Describes the release feed and the release that it offers. Pure.
-import type { Feed, FeedRelease, Machine, PackageChange } from "../../api/schema";
-import { count, list } from "../../lib/format";
-import type { Shown } from "../../lib/states";
-import { isPinned, isSealed } from "../shared/sealing";
+import type { Feed, FeedRelease, Machine, PackageChange } from "../../api/schema.ts";
+import { count, list } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
+import { isPinned, isSealed } from "../shared/sealing.ts";
 
 const STATES: Partial<Record<string, Shown>> = {
   none: { tone: "warn", word: "No valid feed" },

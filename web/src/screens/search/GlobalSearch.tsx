@@ -1,11 +1,11 @@
 // The search in the sidebar. It follows the WAI-ARIA combobox pattern: the focus stays in the field, and the arrow keys select.
 import { useEffect, useId, useState } from "preact/hooks";
-import type { Answer } from "../../api/schema";
-import { count } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { Dialog, ErrorNote, Icon } from "../../ui";
-import { findResults, type Result, RESULTS_SHOWN } from "./results";
+import type { Answer } from "../../api/schema.ts";
+import { count } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { Dialog, ErrorNote, Icon } from "../../ui/index.ts";
+import { findResults, type Result, RESULTS_SHOWN } from "./results.ts";
 import "./search.css";
 
 const ARROWS: Partial<Record<string, number>> = { ArrowDown: 1, ArrowUp: -1 };

@@ -1,10 +1,10 @@
 // Finds VMs, machines, people, screens and settings by name. Pure.
-import type { Person } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { search, vmText } from "../../lib/search";
-import { machineState, vmState } from "../../lib/states";
-import { type Pool, vmKey } from "../../store/pool";
+import type { Person } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { search, vmText } from "../../lib/search.ts";
+import { machineState, vmState } from "../../lib/states.ts";
+import { type Pool, vmKey } from "../../store/pool.ts";
 
 export const RESULTS_SHOWN = 12;
 

@@ -1,14 +1,28 @@
-import { path, request, toError } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { ago, list } from "../../lib/format";
-import { useGet, useNow, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Checkbox, Choices, Empty, ErrorNote, FormDialog, Loading, Note, Prose, TextField, toast } from "../../ui";
-import { useForm } from "../shared/hooks";
-import { checkedName, freeName } from "../shared/names";
-import { Opens } from "../shared/Opens";
-import { channelOf, EMPTY_CHANNEL } from "./channel";
+import { path, request, toError } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { ago, list } from "../../lib/format.ts";
+import { useGet, useNow, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  Choices,
+  Empty,
+  ErrorNote,
+  FormDialog,
+  Loading,
+  Note,
+  Prose,
+  TextField,
+  toast,
+} from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
+import { checkedName, freeName } from "../shared/names.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { channelOf, EMPTY_CHANNEL } from "./channel.ts";
 
 type Channel = Channels["alerts"][number];
 

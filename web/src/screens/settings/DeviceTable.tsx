@@ -1,9 +1,9 @@
-import type { Device, Person } from "../../api/schema";
-import { ago } from "../../lib/format";
-import { useNow } from "../../store/hooks";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import { Badge, Empty } from "../../ui";
+import type { Device, Person } from "../../api/schema.ts";
+import { ago } from "../../lib/format.ts";
+import { useNow } from "../../store/hooks.ts";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import { Badge, Empty } from "../../ui/index.ts";
 
 const MAY = {
   nothing: "Can reach VMs",

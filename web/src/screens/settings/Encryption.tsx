@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Encryption as State } from "../../api/schema";
-import { count, list } from "../../lib/format";
-import { runsVms } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Checkbox, Empty, ErrorNote, Facts, FormDialog, Loading, Note, Prose } from "../../ui";
-import { UnlockDialog } from "../machines/UnlockDialog";
-import { opening } from "../shared/encryption";
-import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { useEncryption } from "../shared/useEncryption";
-import { NewPhrase } from "./NewPhrase";
-import { Sealing } from "./Sealing";
+import { request } from "../../api/client.ts";
+import type { Encryption as State } from "../../api/schema.ts";
+import { count, list } from "../../lib/format.ts";
+import { runsVms } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, Checkbox, Empty, ErrorNote, Facts, FormDialog, Loading, Note, Prose } from "../../ui/index.ts";
+import { UnlockDialog } from "../machines/UnlockDialog.tsx";
+import { opening } from "../shared/encryption.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { useEncryption } from "../shared/useEncryption.ts";
+import { NewPhrase } from "./NewPhrase.tsx";
+import { Sealing } from "./Sealing.tsx";
 
 function Row({ node }: { node: State["nodes"][number] }) {
   const machine = usePool().machines.find(({ id }) => id === node.id);

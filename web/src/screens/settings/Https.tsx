@@ -1,13 +1,13 @@
 import { useEffect, useMemo } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, Copy, Empty, ErrorNote, Facts, FormDialog, Loading } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
-import { Trust } from "../shared/Trust";
+import { request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Copy, Empty, ErrorNote, Facts, FormDialog, Loading } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { Trust } from "../shared/Trust.tsx";
 
 type Root = NonNullable<State["root"]>;
 

@@ -1,14 +1,14 @@
-import { path, request } from "../../api/client";
-import type { Image } from "../../api/schema";
-import { bytes, count, list } from "../../lib/format";
-import { useMay, useSession } from "../../store/session";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import type { Filter } from "../../table/view";
-import { Card, Empty, ErrorNote, FormDialog, Loading } from "../../ui";
-import { AddImage } from "../shared/AddImage";
-import { isIso, useImages } from "../shared/images";
-import { Opens } from "../shared/Opens";
+import { path, request } from "../../api/client.ts";
+import type { Image } from "../../api/schema.ts";
+import { bytes, count, list } from "../../lib/format.ts";
+import { useMay, useSession } from "../../store/session.ts";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import type { Filter } from "../../table/view.ts";
+import { Card, Empty, ErrorNote, FormDialog, Loading } from "../../ui/index.ts";
+import { AddImage } from "../shared/AddImage.tsx";
+import { isIso, useImages } from "../shared/images.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 const nameOf = (image: Image) => image.name || image.sha256.slice(0, 12);
 const kindOf = (image: Image) => (isIso(image) ? "Installer (ISO)" : "Disk");

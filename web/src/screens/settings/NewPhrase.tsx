@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import { usePool } from "../../store/live";
-import { Dialog, FormDialog, Note, Select } from "../../ui";
-import { phraseMachines } from "../shared/sealing";
+import { path, request } from "../../api/client.ts";
+import { usePool } from "../../store/live.ts";
+import { Dialog, FormDialog, Note, Select } from "../../ui/index.ts";
+import { phraseMachines } from "../shared/sealing.ts";
 
 /** A recovery phrase must never pass through a browser, so this only authorises one machine to create it on its own screen. */
 export function NewPhrase({ onClose }: { onClose: () => void }) {

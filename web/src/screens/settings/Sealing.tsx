@@ -1,14 +1,14 @@
-import { path, request } from "../../api/client";
-import type { Answer, Sealing as State, Upgrade } from "../../api/schema";
-import { list } from "../../lib/format";
-import { runsVms } from "../../lib/states";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Card, ErrorNote, FormDialog, Note, Prose } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { canAccept, deviceRows, isPinned, releaseRows, sealState } from "../shared/sealing";
-import { useSealing } from "../shared/useSealing";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Sealing as State, Upgrade } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import { runsVms } from "../../lib/states.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Card, ErrorNote, FormDialog, Note, Prose } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { canAccept, deviceRows, isPinned, releaseRows, sealState } from "../shared/sealing.ts";
+import { useSealing } from "../shared/useSealing.ts";
 
 interface Part {
   state: State;

@@ -1,14 +1,14 @@
-import { href } from "../../lib/route";
-import { Page, Tabs } from "../../ui";
-import { ReleaseSettings } from "../releases/Releases";
-import { Alerts } from "./Alerts";
-import { Devices } from "./Devices";
-import { Encryption } from "./Encryption";
-import { Https } from "./Https";
-import { Images } from "./Images";
+import { href } from "../../lib/route.ts";
+import { Page, Tabs } from "../../ui/index.ts";
+import { ReleaseSettings } from "../releases/Releases.tsx";
+import { Alerts } from "./Alerts.tsx";
+import { Devices } from "./Devices.tsx";
+import { Encryption } from "./Encryption.tsx";
+import { Https } from "./Https.tsx";
+import { Images } from "./Images.tsx";
 import "./settings.css";
-import { TimeZone } from "./TimeZone";
-import { Trash } from "./Trash";
+import { TimeZone } from "./TimeZone.tsx";
+import { Trash } from "./Trash.tsx";
 
 const PARTS = [
   { key: "devices", text: "Devices", Part: Devices },

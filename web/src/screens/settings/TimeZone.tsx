@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { zoneOptions, zoneWithTime } from "../../lib/zones";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, ErrorNote, Facts, FormDialog, Loading, Select } from "../../ui";
-import { Opens } from "../shared/Opens";
+import { request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { zoneOptions, zoneWithTime } from "../../lib/zones.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, ErrorNote, Facts, FormDialog, Loading, Select } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 const URL = "/v1/time-zone";
 const browserZone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;

@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
-import { followTask, path, request, toError } from "../../api/client";
-import type { Answer, Task, Vm } from "../../api/schema";
-import { duration } from "../../lib/format";
-import { go } from "../../lib/route";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { awaitPool } from "../../table/bulk";
-import type { RowEntries } from "../../table/RowActions";
-import { type Column, Table } from "../../table/Table";
-import { Card, Checkbox, Empty, ErrorNote, FormDialog, Loading, Prose, TaskProgress, TextField, toast } from "../../ui";
-import { useLifetime } from "../shared/hooks";
-import { checkedName, freeName } from "../shared/names";
-import { sizeText } from "../vm/words";
+import { followTask, path, request, toError } from "../../api/client.ts";
+import type { Answer, Task, Vm } from "../../api/schema.ts";
+import { duration } from "../../lib/format.ts";
+import { go } from "../../lib/route.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { awaitPool } from "../../table/bulk.ts";
+import type { RowEntries } from "../../table/RowActions.tsx";
+import { type Column, Table } from "../../table/Table.tsx";
+import { Card, Checkbox, Empty, ErrorNote, FormDialog, Loading, Prose, TaskProgress, TextField, toast } from "../../ui/index.ts";
+import { useLifetime } from "../shared/hooks.ts";
+import { checkedName, freeName } from "../shared/names.ts";
+import { sizeText } from "../vm/words.ts";
 
 const HOUR_MS = 3_600_000;
 

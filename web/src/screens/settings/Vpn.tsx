@@ -1,10 +1,10 @@
-import { request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { useMay } from "../../store/session";
-import { Button, Card, Empty, Facts, FormDialog, Note, Select, TextField } from "../../ui";
-import { useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
+import { request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, Empty, Facts, FormDialog, Note, Select, TextField } from "../../ui/index.ts";
+import { useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
 
 /** A machine that is rented or does not have the `operate` permission reports only `on` and `node`. */
 export type VpnState = Answer<"vpn">;

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { ApiError, command, path, upload } from "../../api/client";
-import type { Image } from "../../api/schema";
-import { bytes } from "../../lib/format";
-import { useMay } from "../../store/session";
-import { Choices, Field, FormDialog, Note, Progress, TextField } from "../../ui";
-import { useForm, useLifetime } from "./hooks";
-import { freeName, nameLike } from "./names";
+import { ApiError, command, path, upload } from "../../api/client.ts";
+import type { Image } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
+import { useMay } from "../../store/session.ts";
+import { Choices, Field, FormDialog, Note, Progress, TextField } from "../../ui/index.ts";
+import { useForm, useLifetime } from "./hooks.ts";
+import { freeName, nameLike } from "./names.ts";
 
 export type Step = Parameters<typeof Progress>[0];
 

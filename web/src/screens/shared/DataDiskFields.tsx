@@ -1,6 +1,6 @@
-import { bytes } from "../../lib/format";
-import { Button, TextField } from "../../ui";
-import { DATA_DISKS_MAX, gibText } from "./sizes";
+import { bytes } from "../../lib/format.ts";
+import { Button, TextField } from "../../ui/index.ts";
+import { DATA_DISKS_MAX, gibText } from "./sizes.ts";
 
 interface Props {
   /** As typed, in GiB. */

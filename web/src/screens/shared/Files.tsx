@@ -1,11 +1,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ApiError, path, request, send, toError } from "../../api/client";
-import type { Answer, Having, ListedFile } from "../../api/schema";
-import { bytes, count, dateTime } from "../../lib/format";
-import { save } from "../../lib/save";
-import { useLoad } from "../../store/hooks";
-import { Button, ErrorNote, Icon, Loading, Note, Progress, Search } from "../../ui";
-import { useLifetime, useTask } from "./hooks";
+import { ApiError, path, request, send, toError } from "../../api/client.ts";
+import type { Answer, Having, ListedFile } from "../../api/schema.ts";
+import { bytes, count, dateTime } from "../../lib/format.ts";
+import { save } from "../../lib/save.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { Button, ErrorNote, Icon, Loading, Note, Progress, Search } from "../../ui/index.ts";
+import { useLifetime, useTask } from "./hooks.ts";
 
 export type Listing = Answer<"backup_files">;
 

@@ -1,5 +1,5 @@
-import { Checkbox, TextField } from "../../ui";
-import type { TypedFirewall } from "./firewall";
+import { Checkbox, TextField } from "../../ui/index.ts";
+import type { TypedFirewall } from "./firewall.ts";
 
 export function BlockInternet(box: { checked: boolean; onChange: (checked: boolean) => void }) {
   return (

@@ -1,11 +1,11 @@
-import type { Machine } from "../../api/schema";
-import { list } from "../../lib/format";
-import { isDown, isRented, runsVms } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Checkbox, Note, TextField } from "../../ui";
-import { opened } from "../../ui/Advice";
-import { carries, readVlans, type TypedLan, typedLan, VLAN_MAX, vlanObstacle } from "./lan";
+import type { Machine } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import { isDown, isRented, runsVms } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Checkbox, Note, TextField } from "../../ui/index.ts";
+import { opened } from "../../ui/Advice.tsx";
+import { carries, readVlans, type TypedLan, typedLan, VLAN_MAX, vlanObstacle } from "./lan.ts";
 
 const BUTTONS_MAX = 4;
 

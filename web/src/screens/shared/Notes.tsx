@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, FormDialog, TextField } from "../../ui";
-import { Opens } from "./Opens";
+import { request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, FormDialog, TextField } from "../../ui/index.ts";
+import { Opens } from "./Opens.tsx";
 
 export interface LoadedNotes {
   /** Undefined until the notes have been loaded. */

@@ -1,7 +1,7 @@
 import type { ComponentChildren, ComponentProps } from "preact";
 import "./shared.css";
 import { useState } from "preact/hooks";
-import { Button } from "../../ui";
+import { Button } from "../../ui/index.ts";
 
 type Props = Omit<ComponentProps<typeof Button>, "onClick"> & { dialog: (close: () => void) => ComponentChildren };
 

@@ -1,4 +1,4 @@
-import { useSession } from "../../store/session";
+import { useSession } from "../../store/session.ts";
 
 /** On a device with Operate access, explains where to perform an action that only the owner may perform. */
 export function OwnerOnly({ what }: { what: string }) {

@@ -1,5 +1,5 @@
-import { TextField } from "../../ui";
-import type { TypedSize } from "./sizes";
+import { TextField } from "../../ui/index.ts";
+import type { TypedSize } from "./sizes.ts";
 
 export function SizeFields({ size, onInput }: { size: TypedSize; onInput: (size: TypedSize) => void }) {
   const field = (key: "cpus" | "memory" | "disk") => ({

@@ -1,4 +1,4 @@
-import { Checkbox, Select } from "../../ui";
+import { Checkbox, Select } from "../../ui/index.ts";
 
 const HINT = "Reserves space only for the data on the disk, instead of its full size. The VM pauses if its machine runs out of space.";
 

@@ -1,8 +1,8 @@
 // Guides the user through trusting the pool's root certificate on this device.
 import { useState } from "preact/hooks";
-import { Select } from "../../ui";
+import { Select } from "../../ui/index.ts";
 import "./shared.css";
-import { type System, SYSTEMS, systemOf } from "./systems";
+import { type System, SYSTEMS, systemOf } from "./systems.ts";
 
 /** `file` is the URL of the root certificate. */
 export function Trust({ file }: { file: string }) {

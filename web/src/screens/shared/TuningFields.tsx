@@ -1,5 +1,5 @@
-import { TextField } from "../../ui";
-import type { TypedTuning } from "./tuning";
+import { TextField } from "../../ui/index.ts";
+import type { TypedTuning } from "./tuning.ts";
 
 export function TuningFields({ value, onInput }: { value: TypedTuning; onInput: (value: TypedTuning) => void }) {
   const field = (key: keyof TypedTuning) => ({

@@ -1,7 +1,7 @@
 // Describes the state of apps and their updates. Pure.
-import type { Task, Vm } from "../../api/schema";
-import { ago, capital } from "../../lib/format";
-import type { Shown } from "../../lib/states";
+import type { Task, Vm } from "../../api/schema.ts";
+import { ago, capital } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
 
 /** False for shared folders, whose address a browser cannot open. */
 export const isWebAddress = (url: string): boolean => /^https?:\/\/[a-z0-9-]+\.ppn(:\d+)?$/.test(url);

@@ -1,7 +1,7 @@
 // Describes how encrypted VMs are unlocked. Pure.
-import type { Encryption, Vm } from "../../api/schema";
-import { list } from "../../lib/format";
-import type { Shown } from "../../lib/states";
+import type { Encryption, Vm } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
+import type { Shown } from "../../lib/states.ts";
 
 type Member = Pick<Encryption["nodes"][number], "opens" | "helped_by" | "behind" | "other_key">;
 

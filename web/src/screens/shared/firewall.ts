@@ -1,5 +1,5 @@
 // Converts a VM's firewall settings to form fields, changes and sentences. Pure.
-import type { Vm } from "../../api/schema";
+import type { Vm } from "../../api/schema.ts";
 
 export type Firewall = Pick<Vm, "no_internet" | "outbound">;
 

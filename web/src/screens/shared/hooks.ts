@@ -1,9 +1,9 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { followTask, request } from "../../api/client";
-import type { Answer, Machine, Task } from "../../api/schema";
-import { go } from "../../lib/route";
-import { pool } from "../../store/live";
-import { Once } from "./once";
+import { followTask, request } from "../../api/client.ts";
+import type { Answer, Machine, Task } from "../../api/schema.ts";
+import { go } from "../../lib/route.ts";
+import { pool } from "../../store/live.ts";
+import { Once } from "./once.ts";
 
 /** Holds the values of a form. `bind` returns the properties for a TextField. */
 export function useForm<T extends object>(initial: T) {

@@ -1,6 +1,6 @@
-import type { Answer, Image } from "../../api/schema";
-import { usePool } from "../../store/live";
-import { type Loaded, useGet } from "../../store/hooks";
+import type { Answer, Image } from "../../api/schema.ts";
+import { usePool } from "../../store/live.ts";
+import { type Loaded, useGet } from "../../store/hooks.ts";
 
 export const isIso = (image: Image | undefined): boolean => image?.format === "iso";
 

@@ -1,5 +1,5 @@
 // Converts a VM's LAN settings to form fields and changes, and finds the machines that carry a VLAN. Pure.
-import type { Machine, Vm } from "../../api/schema";
+import type { Machine, Vm } from "../../api/schema.ts";
 
 export const VLAN_MAX = 4094;
 

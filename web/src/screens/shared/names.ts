@@ -1,4 +1,4 @@
-import { ApiError } from "../../api/client";
+import { ApiError } from "../../api/client.ts";
 
 const NAME_MAX = 63;
 const ENDINGS = /(\.(qcow2?|img|raw|iso|vmdk|vhdx?|vdi|ova|xz|gz|zst|bz2|zip))+$/i;

@@ -1,6 +1,6 @@
 // A request may have been carried out even though its response was lost. Retrying it with the same ID prevents it from running twice.
-import { toError } from "../../api/client";
-import { newId } from "../../lib/id";
+import { toError } from "../../api/client.ts";
+import { newId } from "../../lib/id.ts";
 
 const UNSURE = new Set(["offline", "timeout", "closed", "unreachable"]);
 

@@ -1,7 +1,7 @@
 // Describes sealed machines and VMs. Pure.
-import type { Device, Machine, Seal, Sealing, Upgrade, Vm } from "../../api/schema";
-import { capital, list } from "../../lib/format";
-import { isRented, type Shown } from "../../lib/states";
+import type { Device, Machine, Seal, Sealing, Upgrade, Vm } from "../../api/schema.ts";
+import { capital, list } from "../../lib/format.ts";
+import { isRented, type Shown } from "../../lib/states.ts";
 
 export const isSealed = (machine: Machine): boolean => machine.sealing?.state === "sealed";
 export const isPinned = (machine: Machine): boolean => machine.sealing?.pinned === true;

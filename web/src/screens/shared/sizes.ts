@@ -1,6 +1,6 @@
-import type { DiskUsage, Problem, Vm } from "../../api/schema";
-import { GIB, MIB } from "../../lib/format";
-import type { Tone } from "../../lib/states";
+import type { DiskUsage, Problem, Vm } from "../../api/schema.ts";
+import { GIB, MIB } from "../../lib/format.ts";
+import type { Tone } from "../../lib/states.ts";
 
 export interface Size {
   vcpus: number;

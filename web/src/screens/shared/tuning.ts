@@ -1,6 +1,6 @@
 // Converts a VM's priority and limits between a form and the API. Pure.
-import type { Vm } from "../../api/schema";
-import { MIB } from "../../lib/format";
+import type { Vm } from "../../api/schema.ts";
+import { MIB } from "../../lib/format.ts";
 
 /** How many of the API's units are one unit in the form. */
 const UNITS = { priority: 1, min_memory_bytes: MIB, io_limit_bytes_per_s: MIB, iops_limit: 1 };

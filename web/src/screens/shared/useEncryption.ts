@@ -1,6 +1,6 @@
-import type { Encryption } from "../../api/schema";
-import { type Loaded, useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
+import type { Encryption } from "../../api/schema.ts";
+import { type Loaded, useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
 
 /** No event reports that a key share has arrived. */
 const POLL_MS = 10_000;

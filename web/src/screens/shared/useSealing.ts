@@ -1,8 +1,8 @@
-import type { Sealing } from "../../api/schema";
-import { type Loaded, useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useSession } from "../../store/session";
-import { isPinned, noAuthority } from "./sealing";
+import type { Sealing } from "../../api/schema.ts";
+import { type Loaded, useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useSession } from "../../store/session.ts";
+import { isPinned, noAuthority } from "./sealing.ts";
 
 /** No event reports that another machine has approved a release or a device. */
 const POLL_MS = 10_000;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { toError } from "../../api/client";
-import { Checkbox } from "../../ui";
+import { toError } from "../../api/client.ts";
+import { Checkbox } from "../../ui/index.ts";
 
 interface AcceptLoss {
   /** Runs the request, whose body has to include `consent`. */

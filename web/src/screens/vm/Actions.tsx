@@ -1,26 +1,26 @@
 // The actions at the top of a VM's page: the main ones as buttons, and all others in one menu.
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { displayName } from "../../lib/names";
-import { href } from "../../lib/route";
-import { hasReplica } from "../../lib/states";
-import { useMay } from "../../store/session";
-import { LinkButton, Menu, type MenuEntry } from "../../ui";
-import { ActionDialog } from "../app/Actions";
-import { ImportDialog } from "../app/ImportFiles";
-import { labelOf, partOf } from "../app/status";
-import type { App } from "../app/useApp";
-import { FailoverDialog } from "../machines/FailoverDialog";
-import { isShare } from "../shared/apps";
-import { EditNotes, type LoadedNotes } from "../shared/Notes";
-import { Opens } from "../shared/Opens";
-import { Clone, Options, Remove, Rename, Resize } from "./Changes";
-import { Move } from "./Move";
-import { Power, type VmDialog } from "./Power";
-import { TakeSnapshot } from "./Snapshots";
-import { AttachUsb } from "./UsbDevices";
-import { isOutOfReach } from "./words";
+import type { Vm } from "../../api/schema.ts";
+import { displayName } from "../../lib/names.ts";
+import { href } from "../../lib/route.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { useMay } from "../../store/session.ts";
+import { LinkButton, Menu, type MenuEntry } from "../../ui/index.ts";
+import { ActionDialog } from "../app/Actions.tsx";
+import { ImportDialog } from "../app/ImportFiles.tsx";
+import { labelOf, partOf } from "../app/status.ts";
+import type { App } from "../app/useApp.ts";
+import { FailoverDialog } from "../machines/FailoverDialog.tsx";
+import { isShare } from "../shared/apps.ts";
+import { EditNotes, type LoadedNotes } from "../shared/Notes.tsx";
+import { Opens } from "../shared/Opens.tsx";
+import { Clone, Options, Remove, Rename, Resize } from "./Changes.tsx";
+import { Move } from "./Move.tsx";
+import { Power, type VmDialog } from "./Power.tsx";
+import { TakeSnapshot } from "./Snapshots.tsx";
+import { AttachUsb } from "./UsbDevices.tsx";
+import { isOutOfReach } from "./words.ts";
 
 interface Props {
   vm: Vm;

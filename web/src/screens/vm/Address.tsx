@@ -1,15 +1,15 @@
-import { path, request } from "../../api/client";
-import type { Answer, Port, Vm } from "../../api/schema";
-import { type Loaded, useGet, useTick } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
-import { lanFault, officeHosts } from "../app/office";
-import { machineOptions, useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { Password } from "./Password";
-import type { VmDialog } from "./Power";
-import { isOutOfReach, portEndpoints } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Port, Vm } from "../../api/schema.ts";
+import { type Loaded, useGet, useTick } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui/index.ts";
+import { lanFault, officeHosts } from "../app/office.ts";
+import { machineOptions, useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { Password } from "./Password.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { isOutOfReach, portEndpoints } from "./words.ts";
 
 const KINDS = [
   { value: "port", title: "A port", text: "For your office or the internet" },

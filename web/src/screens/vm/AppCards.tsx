@@ -1,15 +1,15 @@
-import { path, request } from "../../api/client";
-import type { Answer, Vm } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { newId } from "../../lib/id";
-import { href } from "../../lib/route";
-import { useGet, useNow } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Facts, FormDialog, LinkButton, Prose } from "../../ui";
-import { health, lastUpdate, updateNotes, updateWentWrong } from "../shared/apps";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { isOutOfReach } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { newId } from "../../lib/id.ts";
+import { href } from "../../lib/route.ts";
+import { useGet, useNow } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, Facts, FormDialog, LinkButton, Prose } from "../../ui/index.ts";
+import { health, lastUpdate, updateNotes, updateWentWrong } from "../shared/apps.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { isOutOfReach } from "./words.ts";
 
 export function AppCard({ vm }: { vm: Vm }) {
   const change = (

@@ -1,16 +1,16 @@
 // The ways to recover a VM whose disk is corrupt.
 import { useState } from "preact/hooks";
-import { followTask, path, request } from "../../api/client";
-import type { Answer, Task, Vm } from "../../api/schema";
-import { href } from "../../lib/route";
-import { newId } from "../../lib/id";
-import { hasReplica } from "../../lib/states";
-import { useMay } from "../../store/session";
-import { Button, Card, FormDialog, Note, TaskProgress, toast } from "../../ui";
-import { opened, useReader } from "../../ui/Advice";
-import { FailoverDialog } from "../machines/FailoverDialog";
-import { wordingOf } from "../problems/wording";
-import type { VmDialog } from "./Power";
+import { followTask, path, request } from "../../api/client.ts";
+import type { Answer, Task, Vm } from "../../api/schema.ts";
+import { href } from "../../lib/route.ts";
+import { newId } from "../../lib/id.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, FormDialog, Note, TaskProgress, toast } from "../../ui/index.ts";
+import { opened, useReader } from "../../ui/Advice.tsx";
+import { FailoverDialog } from "../machines/FailoverDialog.tsx";
+import { wordingOf } from "../problems/wording.ts";
+import type { VmDialog } from "./Power.tsx";
 
 export function StartFromReplica({ vm, onClose }: VmDialog) {
   return <FailoverDialog node={vm.node} only={vm} onClose={onClose} />;

@@ -1,6 +1,6 @@
-import { path, request } from "../../api/client";
-import { list } from "../../lib/format";
-import { FormDialog, toast } from "../../ui";
+import { path, request } from "../../api/client.ts";
+import { list } from "../../lib/format.ts";
+import { FormDialog, toast } from "../../ui/index.ts";
 
 export function CreateReplicas({ names, onClose }: { names: string[]; onClose: () => void }) {
   const protect = async () => {

@@ -1,17 +1,17 @@
-import { path } from "../../api/client";
-import type { Answer, Vm } from "../../api/schema";
-import { bytes, count, dateTime } from "../../lib/format";
-import { href } from "../../lib/route";
-import { damagedBytes, hasReplica } from "../../lib/states";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, FormDialog, LinkButton, TaskProgress, toast } from "../../ui";
-import { opened } from "../../ui/Advice";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { isOutOfReach } from "./words";
+import { path } from "../../api/client.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { bytes, count, dateTime } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { damagedBytes, hasReplica } from "../../lib/states.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, FormDialog, LinkButton, TaskProgress, toast } from "../../ui/index.ts";
+import { opened } from "../../ui/Advice.tsx";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { isOutOfReach } from "./words.ts";
 
 const RANGES_SHOWN = 8;
 const STATES: Record<string, string> = {

@@ -1,18 +1,18 @@
 // How full a guest's disk is, and the dialog that grows it.
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { DiskUsage, Vm } from "../../api/schema";
-import { bytes, GIB, percent } from "../../lib/format";
-import { newId } from "../../lib/id";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, Checkbox, FormDialog, Meter, Note, TextField, toast } from "../../ui";
-import { isShare } from "../shared/apps";
-import { Opens } from "../shared/Opens";
-import { gibBytes, gibText, proposedDisk, usageTone, usedPercent } from "../shared/sizes";
-import { change } from "./Changes";
-import type { VmDialog } from "./Power";
-import { growthText, isOutOfReach } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { DiskUsage, Vm } from "../../api/schema.ts";
+import { bytes, GIB, percent } from "../../lib/format.ts";
+import { newId } from "../../lib/id.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, Checkbox, FormDialog, Meter, Note, TextField, toast } from "../../ui/index.ts";
+import { isShare } from "../shared/apps.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { gibBytes, gibText, proposedDisk, usageTone, usedPercent } from "../shared/sizes.ts";
+import { change } from "./Changes.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { growthText, isOutOfReach } from "./words.ts";
 
 export function UsageMeter({ usage }: { usage: DiskUsage }) {
   const { used_bytes: used, total_bytes: total } = usage;

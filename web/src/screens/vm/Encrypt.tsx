@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, TaskResult } from "../../api/schema";
-import { bytes } from "../../lib/format";
-import { useGet } from "../../store/hooks";
-import { Dialog, ErrorNote, FormDialog, Note, Prose, TaskProgress } from "../../ui";
-import { useTask } from "../shared/hooks";
-import type { VmDialog } from "./Power";
+import { path } from "../../api/client.ts";
+import type { Answer, TaskResult } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
+import { useGet } from "../../store/hooks.ts";
+import { Dialog, ErrorNote, FormDialog, Note, Prose, TaskProgress } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import type { VmDialog } from "./Power.tsx";
 
 /** For each kind of conversion, the request field that selects it and the texts of its button and dialog. */
 export const CONVERSIONS = {

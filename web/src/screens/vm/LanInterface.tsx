@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { FormDialog, Note } from "../../ui";
-import { isRestricted, typedFirewall } from "../shared/firewall";
-import { lanChanges, typedLan } from "../shared/lan";
-import { LanFields } from "../shared/LanFields";
-import { Opens } from "../shared/Opens";
-import { change } from "./Changes";
-import type { VmDialog } from "./Power";
+import type { Vm } from "../../api/schema.ts";
+import { FormDialog, Note } from "../../ui/index.ts";
+import { isRestricted, typedFirewall } from "../shared/firewall.ts";
+import { lanChanges, typedLan } from "../shared/lan.ts";
+import { LanFields } from "../shared/LanFields.tsx";
+import { Opens } from "../shared/Opens.tsx";
+import { change } from "./Changes.tsx";
+import type { VmDialog } from "./Power.tsx";
 
 function ChangeLan({ vm, onClose }: VmDialog) {
   const [lan, setLan] = useState(typedLan(vm));

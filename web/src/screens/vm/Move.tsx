@@ -1,14 +1,14 @@
 import { useState } from "preact/hooks";
-import { path, request, toError } from "../../api/client";
-import type { Answer, Having } from "../../api/schema";
-import { bytes, capital } from "../../lib/format";
-import { runsVms } from "../../lib/states";
-import { useLoad } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { ErrorNote, FormDialog, Loading, Note, Prose, Select, TaskProgress, toast } from "../../ui";
-import { machineOptions, useTask } from "../shared/hooks";
-import { useAcceptLoss } from "./AcceptLoss";
-import type { VmDialog } from "./Power";
+import { path, request, toError } from "../../api/client.ts";
+import type { Answer, Having } from "../../api/schema.ts";
+import { bytes, capital } from "../../lib/format.ts";
+import { runsVms } from "../../lib/states.ts";
+import { useLoad } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { ErrorNote, FormDialog, Loading, Note, Prose, Select, TaskProgress, toast } from "../../ui/index.ts";
+import { machineOptions, useTask } from "../shared/hooks.ts";
+import { useAcceptLoss } from "./AcceptLoss.tsx";
+import type { VmDialog } from "./Power.tsx";
 
 type Plan = NonNullable<Answer<"vm_move">["plan"]>;
 

@@ -1,15 +1,15 @@
 import { useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { isRented } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { Checkbox, FormDialog, Note } from "../../ui";
-import { confirmedFirewall, firewallChanges, inactiveText, reachedByText, reachesText, typedFirewall } from "../shared/firewall";
-import { FirewallFields } from "../shared/FirewallFields";
-import { vlanObstacle } from "../shared/lan";
-import { VlanButtons } from "../shared/LanFields";
-import { Opens } from "../shared/Opens";
-import { change } from "./Changes";
-import type { VmDialog } from "./Power";
+import type { Vm } from "../../api/schema.ts";
+import { isRented } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { Checkbox, FormDialog, Note } from "../../ui/index.ts";
+import { confirmedFirewall, firewallChanges, inactiveText, reachedByText, reachesText, typedFirewall } from "../shared/firewall.ts";
+import { FirewallFields } from "../shared/FirewallFields.tsx";
+import { vlanObstacle } from "../shared/lan.ts";
+import { VlanButtons } from "../shared/LanFields.tsx";
+import { Opens } from "../shared/Opens.tsx";
+import { change } from "./Changes.tsx";
+import type { VmDialog } from "./Power.tsx";
 
 function ChangeAccess({ vm, onClose }: VmDialog) {
   const [typed, setTyped] = useState(typedFirewall(vm));

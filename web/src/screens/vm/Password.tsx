@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { command, path, request } from "../../api/client";
-import type { Answer } from "../../api/schema";
-import { Checkbox, FormDialog, TextField, toast } from "../../ui";
-import type { VmDialog } from "./Power";
+import { command, path, request } from "../../api/client.ts";
+import type { Answer } from "../../api/schema.ts";
+import { Checkbox, FormDialog, TextField, toast } from "../../ui/index.ts";
+import type { VmDialog } from "./Power.tsx";
 
 export function Password({ vm, onClose }: VmDialog) {
   const [password, setPassword] = useState("");

@@ -1,13 +1,13 @@
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Vm } from "../../api/schema";
-import { newId } from "../../lib/id";
-import { displayName } from "../../lib/names";
-import { useSession } from "../../store/session";
-import { Button, Checkbox, FormDialog, Note, TaskProgress } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { isOn } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Vm } from "../../api/schema.ts";
+import { newId } from "../../lib/id.ts";
+import { displayName } from "../../lib/names.ts";
+import { useSession } from "../../store/session.ts";
+import { Button, Checkbox, FormDialog, Note, TaskProgress } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { isOn } from "./words.ts";
 
 export interface VmDialog {
   vm: Vm;

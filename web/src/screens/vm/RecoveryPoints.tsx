@@ -1,14 +1,14 @@
-import { path, request } from "../../api/client";
-import type { Answer, RecoveryPoint, Vm } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { href } from "../../lib/route";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, FormDialog, LinkButton, TaskProgress, toast } from "../../ui";
-import { useTask } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
+import { path, request } from "../../api/client.ts";
+import type { Answer, RecoveryPoint, Vm } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, FormDialog, LinkButton, TaskProgress, toast } from "../../ui/index.ts";
+import { useTask } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
 
 type PointDialog = VmDialog & { point: RecoveryPoint };
 

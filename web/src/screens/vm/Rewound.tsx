@@ -1,15 +1,15 @@
 // The two choices for a VM whose disk has gone back in time.
-import { path, request } from "../../api/client";
-import type { Problem, Vm } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, FormDialog, Note, toast } from "../../ui";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { Restore, useRecoveryPoints } from "./RecoveryPoints";
-import { GrowDisk } from "./DiskSpaceCard";
+import { path, request } from "../../api/client.ts";
+import type { Problem, Vm } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, FormDialog, Note, toast } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { Restore, useRecoveryPoints } from "./RecoveryPoints.tsx";
+import { GrowDisk } from "./DiskSpaceCard.tsx";
 
 function KeepCurrent({ vm, node, entry, onClose }: VmDialog & { node: string; entry: string }) {
   const keep = async () => {

@@ -1,19 +1,19 @@
-import { path, request } from "../../api/client";
-import type { Advice, Vm } from "../../api/schema";
-import { ago, capital, duration } from "../../lib/format";
-import { href } from "../../lib/route";
-import { hasReplica } from "../../lib/states";
-import { useNow } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Checkbox, Facts, FormDialog, LinkButton, Note, Prose, Select, toast } from "../../ui";
-import { replicaRequirement } from "../shared/encryption";
-import { machineOptions, useForm } from "../shared/hooks";
-import { Opens } from "../shared/Opens";
-import { useEncryption } from "../shared/useEncryption";
-import type { VmDialog } from "./Power";
-import { SyncButton, SyncState } from "./Sync";
-import { replicaAge, fate, targetLimitation, isOutOfReach } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Advice, Vm } from "../../api/schema.ts";
+import { ago, capital, duration } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { useNow } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, Checkbox, Facts, FormDialog, LinkButton, Note, Prose, Select, toast } from "../../ui/index.ts";
+import { replicaRequirement } from "../shared/encryption.ts";
+import { machineOptions, useForm } from "../shared/hooks.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { useEncryption } from "../shared/useEncryption.ts";
+import type { VmDialog } from "./Power.tsx";
+import { SyncButton, SyncState } from "./Sync.tsx";
+import { replicaAge, fate, targetLimitation, isOutOfReach } from "./words.ts";
 
 function Protect({ vm, onClose }: VmDialog) {
   const { form, set } = useForm({

@@ -1,19 +1,19 @@
 import { useState } from "preact/hooks";
-import { path } from "../../api/client";
-import type { Answer, Snapshot, Vm } from "../../api/schema";
-import { dateTime } from "../../lib/format";
-import { href } from "../../lib/route";
-import { hasReplica } from "../../lib/states";
-import { useGet } from "../../store/hooks";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Card, Dialog, ErrorNote, FormDialog, LinkButton, TaskProgress, TextField, toast } from "../../ui";
-import { Files } from "../shared/Files";
-import { useTask } from "../shared/hooks";
-import { checkedName, freeName } from "../shared/names";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { isOn } from "./words";
+import { path } from "../../api/client.ts";
+import type { Answer, Snapshot, Vm } from "../../api/schema.ts";
+import { dateTime } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { useGet } from "../../store/hooks.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Card, Dialog, ErrorNote, FormDialog, LinkButton, TaskProgress, TextField, toast } from "../../ui/index.ts";
+import { Files } from "../shared/Files.tsx";
+import { useTask } from "../shared/hooks.ts";
+import { checkedName, freeName } from "../shared/names.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { isOn } from "./words.ts";
 
 const TAKEN = { frozen: "taken with files flushed to disk", running: "taken while running", stopped: "taken while stopped" };
 

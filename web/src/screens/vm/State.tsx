@@ -1,16 +1,16 @@
-import { path, request } from "../../api/client";
-import type { Task, Vm } from "../../api/schema";
-import { bytes, capital, list } from "../../lib/format";
-import { href } from "../../lib/route";
-import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
-import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui";
-import { CorruptDisk } from "./Corrupt";
-import { DamagedDisk } from "./DiskHealth";
-import type { VmDialog } from "./Power";
-import { RewoundDisk } from "./Rewound";
-import { pendingDevices, virtioNote } from "./windows";
-import { dataDisksText, stateNote } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Task, Vm } from "../../api/schema.ts";
+import { bytes, capital, list } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { usePool } from "../../store/live.ts";
+import { useMay } from "../../store/session.ts";
+import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui/index.ts";
+import { CorruptDisk } from "./Corrupt.tsx";
+import { DamagedDisk } from "./DiskHealth.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { RewoundDisk } from "./Rewound.tsx";
+import { pendingDevices, virtioNote } from "./windows.ts";
+import { dataDisksText, stateNote } from "./words.ts";
 
 function Running({ task }: { task: Task }) {
   const cancel = () => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`);

@@ -1,17 +1,17 @@
 // Synchronous replication.
 import { useState } from "preact/hooks";
-import { path, request } from "../../api/client";
-import type { Answer, Vm } from "../../api/schema";
-import { capital } from "../../lib/format";
-import { hasReplica } from "../../lib/states";
-import { usePool } from "../../store/live";
-import { findVm } from "../../store/pool";
-import { useMay } from "../../store/session";
-import { Badge, Button, Dialog, FormDialog, Note, toast } from "../../ui";
-import { isShare } from "../shared/apps";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { isOutOfReach, mayRetrySync, syncState } from "./words";
+import { path, request } from "../../api/client.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
+import { hasReplica } from "../../lib/states.ts";
+import { usePool } from "../../store/live.ts";
+import { findVm } from "../../store/pool.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Dialog, FormDialog, Note, toast } from "../../ui/index.ts";
+import { isShare } from "../shared/apps.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { isOutOfReach, mayRetrySync, syncState } from "./words.ts";
 
 export function SyncState({ vm }: { vm: Vm }) {
   const { texts, ...badge } = syncState(vm);

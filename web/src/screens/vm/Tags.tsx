@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { readTags, TAGS_HINT } from "../../lib/tags";
-import { FormDialog, TextField } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { TagList } from "../shared/TagList";
-import { change } from "./Changes";
-import type { VmDialog } from "./Power";
+import type { Vm } from "../../api/schema.ts";
+import { readTags, TAGS_HINT } from "../../lib/tags.ts";
+import { FormDialog, TextField } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { TagList } from "../shared/TagList.tsx";
+import { change } from "./Changes.tsx";
+import type { VmDialog } from "./Power.tsx";
 
 function EditTags({ vm, onClose }: VmDialog) {
   const [text, setText] = useState(vm.tags?.join(", ") ?? "");

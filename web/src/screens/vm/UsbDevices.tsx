@@ -1,11 +1,11 @@
-import { path, request } from "../../api/client";
-import type { Answer, PluggedDevice, UsbDevice, Vm } from "../../api/schema";
-import { useGet } from "../../store/hooks";
-import { useMay } from "../../store/session";
-import { Badge, Button, Card, Dialog, ErrorNote, FormDialog, Loading } from "../../ui";
-import { Opens } from "../shared/Opens";
-import type { VmDialog } from "./Power";
-import { usbDetails, usbKey, usbObstacle, usbState } from "./usb";
+import { path, request } from "../../api/client.ts";
+import type { Answer, PluggedDevice, UsbDevice, Vm } from "../../api/schema.ts";
+import { useGet } from "../../store/hooks.ts";
+import { useMay } from "../../store/session.ts";
+import { Badge, Button, Card, Dialog, ErrorNote, FormDialog, Loading } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { usbDetails, usbKey, usbObstacle, usbState } from "./usb.ts";
 
 export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => void }) {
   const { data, error, reload } = useGet<Answer<"usb_devices">>(path`/v1/usb-devices?node=${vm.node}`);

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import type { Vm } from "../../api/schema";
-import { Checkbox, FormDialog, Select } from "../../ui";
-import { Opens } from "../shared/Opens";
-import { change } from "./Changes";
-import type { VmDialog } from "./Power";
-import { devicesText, type Stage, STAGE_HINTS, stageChoices } from "./windows";
+import type { Vm } from "../../api/schema.ts";
+import { Checkbox, FormDialog, Select } from "../../ui/index.ts";
+import { Opens } from "../shared/Opens.tsx";
+import { change } from "./Changes.tsx";
+import type { VmDialog } from "./Power.tsx";
+import { devicesText, type Stage, STAGE_HINTS, stageChoices } from "./windows.ts";
 
 function ChangeDevices({ vm, onClose }: VmDialog) {
   const [virtio, setVirtio] = useState<Stage>(vm.virtio ?? "off");

@@ -1,6 +1,6 @@
 // Describes a VM's minimum memory, and whether its guest can shrink to it. Pure.
-import type { Vm } from "../../api/schema";
-import { bytes } from "../../lib/format";
+import type { Vm } from "../../api/schema.ts";
+import { bytes } from "../../lib/format.ts";
 
 const STATES: Record<NonNullable<Vm["balloon_state"]>, string> = {
   off: "",

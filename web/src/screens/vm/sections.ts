@@ -1,8 +1,8 @@
 // The tabs of a VM's page, and the tab that each link to the page opens. Pure.
-import type { Vm } from "../../api/schema";
-import { href } from "../../lib/route";
-import type { Tab } from "../../ui/Tabs";
-import { isShare } from "../shared/apps";
+import type { Vm } from "../../api/schema.ts";
+import { href } from "../../lib/route.ts";
+import type { Tab } from "../../ui/Tabs.tsx";
+import { isShare } from "../shared/apps.ts";
 
 type TabName = "overview" | "console" | "protection" | "details";
 type Kind = Pick<Vm, "app" | "app_url" | "from_iso" | "windows">;

@@ -1,5 +1,5 @@
-import type { PluggedDevice, UsbDevice, Vm } from "../../api/schema";
-import { capital } from "../../lib/format";
+import type { PluggedDevice, UsbDevice, Vm } from "../../api/schema.ts";
+import { capital } from "../../lib/format.ts";
 
 /** Describes the state of one of the VM's USB devices, with a hint if the owner has to act. */
 export function usbState(vm: Vm, device: UsbDevice): { tone: "good" | "warn" | "quiet"; word: string; hint?: string } {

@@ -1,5 +1,5 @@
 // Describes the virtual devices of a Windows VM. Pure.
-import type { Vm } from "../../api/schema";
+import type { Vm } from "../../api/schema.ts";
 
 export type Stage = NonNullable<Vm["virtio"]>;
 

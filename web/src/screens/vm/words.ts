@@ -1,8 +1,8 @@
 // The texts on a VM's screen. Pure.
-import type { Advice, Machine, Port, Problem, Vm } from "../../api/schema";
-import { bytes, capital, count, duration } from "../../lib/format";
-import { appFails, hasReplica, inSync, runsVms, type Shown, type Tone } from "../../lib/states";
-import { isShare } from "../shared/apps";
+import type { Advice, Machine, Port, Problem, Vm } from "../../api/schema.ts";
+import { bytes, capital, count, duration } from "../../lib/format.ts";
+import { appFails, hasReplica, inSync, runsVms, type Shown, type Tone } from "../../lib/states.ts";
+import { isShare } from "../shared/apps.ts";
 
 export const isOutOfReach = (vm: Vm): boolean => vm.state === "lost" || vm.state === "unknown";
 export const isOn = (vm: Vm): boolean => ["starting", "running", "paused", "stopping"].includes(vm.state);

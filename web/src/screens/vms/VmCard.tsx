@@ -1,12 +1,12 @@
-import type { Latest, Vm } from "../../api/schema";
-import { bytes, count, percent } from "../../lib/format";
-import { href } from "../../lib/route";
-import { replicaState, hasReplica, vmState } from "../../lib/states";
-import { type Pool, vmKey } from "../../store/pool";
-import { Badge, Icon } from "../../ui";
-import { isShare } from "../shared/apps";
-import { diskWord } from "../shared/sealing";
-import { UsageMeter } from "../vm/DiskSpaceCard";
+import type { Latest, Vm } from "../../api/schema.ts";
+import { bytes, count, percent } from "../../lib/format.ts";
+import { href } from "../../lib/route.ts";
+import { replicaState, hasReplica, vmState } from "../../lib/states.ts";
+import { type Pool, vmKey } from "../../store/pool.ts";
+import { Badge, Icon } from "../../ui/index.ts";
+import { isShare } from "../shared/apps.ts";
+import { diskWord } from "../shared/sealing.ts";
+import { UsageMeter } from "../vm/DiskSpaceCard.tsx";
 
 export const vmSize = (vm: Vm): string => `${count(vm.vcpus ?? 1, "CPU")}, ${bytes(vm.memory_bytes)}`;
 

@@ -1,12 +1,12 @@
 // The actions for the selected VMs.
-import { ApiError } from "../../api/client";
-import type { Answer, Vm } from "../../api/schema";
-import { vmState } from "../../lib/states";
-import { pool } from "../../store/live";
-import { findVm, type Pool } from "../../store/pool";
-import { awaitPool, post, postTask } from "../../table/bulk";
-import type { BulkAction } from "../../table/BulkDialog";
-import { type Goal, reached, whyNotRestart, whyNotStop } from "./power";
+import { ApiError } from "../../api/client.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
+import { vmState } from "../../lib/states.ts";
+import { pool } from "../../store/live.ts";
+import { findVm, type Pool } from "../../store/pool.ts";
+import { awaitPool, post, postTask } from "../../table/bulk.ts";
+import type { BulkAction } from "../../table/BulkDialog.tsx";
+import { type Goal, reached, whyNotRestart, whyNotStop } from "./power.ts";
 
 /** How long to wait for a VM's new state. Windows has 15 minutes to shut down. */
 const WAIT_MS: Record<Goal, number> = { running: 3 * 60_000, stopped: 17 * 60_000 };

@@ -1,5 +1,5 @@
 // Decides which VMs a bulk action may stop, and when starting or stopping one has succeeded or failed. Pure.
-import type { Vm } from "../../api/schema";
+import type { Vm } from "../../api/schema.ts";
 
 export type Goal = "running" | "stopped";
 

@@ -1,5 +1,5 @@
 // Backups and their destinations.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const LAST_GOOD = "[, and its last good backup is {age} old]";
 const AFFECTED = "[Affected backups: {backups}.]";

@@ -1,5 +1,5 @@
 // The disks of VMs: full, damaged or back in time.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const FORGED =
   "[, although {untrusted_holder} is not fully trusted and could have forged this][, although {untrusted_source} is not fully trusted and could have forged this]";

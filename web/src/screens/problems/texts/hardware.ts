@@ -1,5 +1,5 @@
 // A machine's disks, battery and adapters.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const ANOTHER_ADAPTER = "Use another adapter, such as a USB one.";
 const WHICH_ADAPTER = "[This is about the {kind} adapter {id}.]";

@@ -1,15 +1,15 @@
 // The text for each code of src/problem/core/problems.def.
-import type { Texts } from "../text";
-import { BACKUPS } from "./backups";
-import { DISKS } from "./disks";
-import { HARDWARE } from "./hardware";
-import { KEYS } from "./keys";
-import { MACHINES } from "./machines";
-import { NETWORK } from "./network";
-import { POOL } from "./pool";
-import { REPLICAS } from "./replicas";
-import { SYSTEM } from "./system";
-import { VMS } from "./vms";
+import type { Texts } from "../text.ts";
+import { BACKUPS } from "./backups.ts";
+import { DISKS } from "./disks.ts";
+import { HARDWARE } from "./hardware.ts";
+import { KEYS } from "./keys.ts";
+import { MACHINES } from "./machines.ts";
+import { NETWORK } from "./network.ts";
+import { POOL } from "./pool.ts";
+import { REPLICAS } from "./replicas.ts";
+import { SYSTEM } from "./system.ts";
+import { VMS } from "./vms.ts";
 
 export const TEXTS: Texts = {
   ...MACHINES,

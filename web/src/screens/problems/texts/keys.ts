@@ -1,5 +1,5 @@
 // Keys, locks and machines that cannot be trusted.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const IF_STOLEN = "If it was stolen, revoke it.";
 

@@ -1,5 +1,5 @@
 // Machines that are off, out of power or short of disk space.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const FAILOVER_LOSES = "A failover loses what was saved after a replica’s last update.[ The replicas are at most {age} old.]";
 const RECONNECT = "Check that it is switched on and connected to the network";

@@ -1,5 +1,5 @@
 // Connections between machines, and to phones and PCs.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const RETRIES = "PPN keeps trying.";
 

@@ -1,5 +1,5 @@
 // The pool's setup, alerts and releases.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 export const POOL: Texts = {
   "no-vms": { title: "Nothing is running yet", says: "Choose an app or an operating system, and PPN picks a machine for it." },

@@ -1,5 +1,5 @@
 // Replicas, and what a failure of a machine would cost.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const KEEPS_TRYING = "PPN keeps trying.";
 const NO_SYNC = "Only if you can accept losing the latest changes in a failover, turn off synchronous replication.";

@@ -1,5 +1,5 @@
 // The operating system and the version of PPN on a machine.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const TEST_REPEATS = "PPN repeats the test automatically. To repeat it now, restart PPN.";
 const ONLY_EMULATED = "VMs can run there only if you allow emulation, which is slow and does not protect the machine from them";

@@ -1,5 +1,5 @@
 // VMs and apps that do not run, or cannot be reached.
-import type { Texts } from "../text";
+import type { Texts } from "../text.ts";
 
 const MOVE_INSTEAD = "If that does not help, move the VM to another machine.";
 const DETACH = "If you no longer need the device, detach it.";

@@ -1,5 +1,5 @@
 // Renders the manual and the reference as plain pages, which need no script and no session.
-import MarkdownIt from "markdown-it";
+import MarkdownIt, { type Token } from "markdown-it";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 
@@ -12,16 +12,18 @@ const SERVED = /\.(md|png|yaml)$/;
 const markdown = new MarkdownIt();
 const escape = markdown.utils.escapeHtml;
 
-/** @typedef {ReturnType<typeof markdown.parse>} Tokens */
+interface Page {
+  name: string;
+  title: string;
+  body: string;
+}
 
-/** @param {string} path */
-const servedName = (path) => path.replace(/\.md(?=#|$)/, ".html");
+const servedName = (path: string) => path.replace(/\.md(?=#|$)/, ".html");
 
-/** @param {Tokens[number] | undefined} inline */
-const textOf = (inline) => (inline?.children ?? []).map(({ content }) => content).join("");
+const textOf = (inline: Token | undefined) => (inline?.children ?? []).map(({ content }) => content).join("");
 
-/** Adds the same anchors to headings as GitHub does, so that a link works in both. @param {Tokens} tokens */
-function addAnchors(tokens) {
+/** Adds the same anchors to headings as GitHub does, so that a link works in both. */
+function addAnchors(tokens: Token[]): void {
   const taken = new Set();
   for (const [at, token] of tokens.entries()) {
     if (token.type !== "heading_open") continue;
@@ -36,24 +38,21 @@ function addAnchors(tokens) {
   }
 }
 
-/**
- * A link to a file that is not served, such as a source file, becomes plain text.
- * @param {Tokens} words @param {string} folder @param {string[]} files
- */
-function adaptLinks(words, folder, files) {
+/** A link to a file that is not served, such as a source file, becomes plain text. */
+function adaptLinks(words: Token[], folder: string, files: string[]): void {
   let dead = false;
   for (const word of words) {
     if (word.type === "link_close") word.hidden = dead;
     if (word.type !== "link_open") continue;
-    const target = word.attrGet("href") ?? "";
+    const target = String(word.attrGet("href"));
     const local = !/^(#|\w+:)/.test(target);
     word.hidden = dead = local && !files.includes(posix.join(folder, target.replace(/#.*/, "")));
     if (local) word.attrSet("href", servedName(target));
   }
 }
 
-/** Makes blocks that can scroll sideways reachable with the keyboard. @param {Tokens} tokens */
-function adaptBlocks(tokens) {
+/** Makes blocks that can scroll sideways reachable with the keyboard. */
+function adaptBlocks(tokens: Token[]): void {
   for (const token of tokens) {
     if (["table_open", "code_block", "fence"].includes(token.type)) token.attrSet("tabindex", "0");
     // The content security policy forbids the attribute that aligns a column.
@@ -61,8 +60,7 @@ function adaptBlocks(tokens) {
   }
 }
 
-/** @param {string} title @param {string} body @param {string} style */
-const page = (title, body, style) => `<!doctype html>
+const page = (title: string, body: string, style: string) => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -80,8 +78,8 @@ ${body}</main>
 </html>
 `;
 
-/** Lists the pages that each of the LISTED sections links to. @param {{ name: string, title: string }[]} pages @param {string} readme */
-function contents(pages, readme) {
+/** Lists the pages that each of the LISTED sections links to. */
+function contents(pages: Page[], readme: string): string {
   const sections = readme.split(/^## /m);
   const lists = LISTED.map((heading) => {
     const section = sections.find((text) => text.startsWith(`${heading}\n`));
@@ -99,9 +97,9 @@ function contents(pages, readme) {
 /**
  * Keeps the addresses of earlier releases working. A renamed heading also gets its old anchor. A page or section that has moved
  * to another page leaves a link behind, because a page without scripts cannot redirect by anchor.
- * @param {{ name: string, title: string, body: string }[]} pages @param {string} table docs/moved.tsv
+ * @param table the text of docs/moved.tsv
  */
-function keepOldLinks(pages, table) {
+function keepOldLinks(pages: Page[], table: string): void {
   for (const line of table.split("\n").filter((text) => /^[^#]/.test(text))) {
     const [from = "", to = ""] = line.split("\t").map(servedName);
     const [oldName = "", oldAnchor] = from.split("#");
@@ -124,11 +122,10 @@ function keepOldLinks(pages, table) {
 
 /**
  * The files below /help, by their names there.
- * @param {string} docs the folder docs/
- * @param {string} style the address of the style sheet
- * @returns {Map<string, string | Uint8Array>}
+ * @param docs the folder docs/
+ * @param style the address of the style sheet
  */
-export function helpFiles(docs, style) {
+export function helpFiles(docs: string, style: string): Map<string, string | Uint8Array> {
   const files = FOLDERS.flatMap((folder) =>
     readdirSync(join(docs, folder))
       .filter((name) => SERVED.test(name))
@@ -145,8 +142,9 @@ export function helpFiles(docs, style) {
       const body = markdown.renderer.render(tokens, markdown.options, {});
       return { name: servedName(file), title: textOf(tokens[1]), body };
     });
-  /** @type {Map<string, string | Uint8Array>} */
-  const served = new Map([["index.html", page("Help", contents(pages, readFileSync(join(docs, "README.md"), "utf8")), style)]]);
+  const served = new Map<string, string | Uint8Array>([
+    ["index.html", page("Help", contents(pages, readFileSync(join(docs, "README.md"), "utf8")), style)],
+  ]);
   keepOldLinks(pages, readFileSync(join(docs, "moved.tsv"), "utf8"));
   for (const { name, title, body } of pages) served.set(name, page(title, body, style));
   for (const file of files.filter((name) => !name.endsWith(".md"))) served.set(file, readFileSync(join(docs, file)));

@@ -2,15 +2,14 @@
 import { build } from "esbuild";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { helpFiles } from "./help.js";
+import { helpFiles } from "./help.ts";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
+const root = dirname(import.meta.dirname);
 const HASHED = /-[A-Z0-9]{8}\.(js|css|woff2)(\.gz)?$/;
 
-/** Returns the licences of the packages in the bundle. @param {string[]} inputs */
-function licenses(inputs) {
+/** Returns the licences of the packages in the bundle. */
+function licenses(inputs: string[]): string {
   const names = new Set(inputs.flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []));
   const parts = [...names].sort().map((name) => {
     const folder = join(root, "node_modules", name);
@@ -58,15 +57,13 @@ const { metafile, outputFiles } = await build({
   write: false,
 });
 
-/** @param {string} entry */
-const outputOf = (entry) => Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === entry);
+const outputOf = (entry: string) => Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === entry);
 const main = outputOf("src/main.tsx");
 const style = main?.[1].cssBundle;
 const helpStyle = outputOf("src/help/help.css")?.[0];
 if (!main || !style || !helpStyle) throw new Error("esbuild made no script or no style sheet");
 
-/** @param {string} path @param {string | Uint8Array} content */
-function write(path, content) {
+function write(path: string, content: string | Uint8Array): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content);
   if (!/\.(woff2|png)$/.test(path)) writeFileSync(`${path}.gz`, gzipSync(content, { level: 9 }));
