@@ -1,5 +1,6 @@
-cmake_minimum_required(VERSION 3.25)
-project(ppn VERSION 0.6.0 LANGUAGES C DESCRIPTION "Private platform network")
+cmake_minimum_required(VERSION 4.4)
+project(ppn VERSION 0.7.0 LANGUAGES C DESCRIPTION "Private platform network")
+string(APPEND PROJECT_VERSION "-dev")
 
 option(PPN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(PPN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)

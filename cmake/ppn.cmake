@@ -1,6 +1,19 @@
 # One static library per folder, one set of warnings, one way to declare a test.
 
-set(CMAKE_C_STANDARD 11)
+# clang builds only the fuzzers. A cross compiler may be GCC 15, the newest that tools/toolchain can get for arm64.
+if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
+    set(oldest_compiler 22)
+elseif(CMAKE_CROSSCOMPILING)
+    set(oldest_compiler 15)
+else()
+    set(oldest_compiler 16)
+endif()
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS oldest_compiler)
+    message(FATAL_ERROR "${CMAKE_C_COMPILER} is version ${CMAKE_C_COMPILER_VERSION}, but PPN needs ${oldest_compiler}. "
+        "\"tools/toolchain check\" says how to get it. Then run cmake again with --fresh.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -41,6 +54,9 @@ target_compile_options(ppn_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wstrict-prototypes
     -Wmissing-prototypes -Wvla -Wundef -Wswitch-enum -Wformat=2
     -fstack-protector-strong -fno-strict-aliasing)
+# An initialiser clears all of a union and all padding, because these bytes may be sent, stored or given to the kernel.
+# Without this flag, GCC's {0} clears only a union's first member. tests/unit/base/initialiser_test.c checks it.
+target_compile_options(ppn_flags INTERFACE $<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 if(PPN_SANITIZE)
     target_compile_options(ppn_flags INTERFACE
         -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
@@ -113,10 +129,6 @@ function(ppn_test name)
     # These macros expand to much code, and optimizing it takes longer than running it. So does UBSan, which is
     # there for the libraries.
     set_source_files_properties(${ARG_SOURCES} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE;-fno-sanitize=undefined")
-    if(PPN_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 14)
-        target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/fork_guard.c)
-        target_link_options(${name} PRIVATE -static-libasan)
-    endif()
     set_property(GLOBAL APPEND PROPERTY PPN_UNIT_TESTS ${name})
     add_test(NAME ${name} COMMAND ${name} --verbose) # or else Criterion names no skip
     set_tests_properties(${name} PROPERTIES

@@ -49,8 +49,8 @@ static bool text_fits(const char *from, char to[static ADMISSION_REASON_MAX + 1]
 {
     if (ppn_text_copy(to, ADMISSION_REASON_MAX + 1, from != NULL ? from : ""))
         return true;
-    ppn_fail(why, PPN_ERROR_TOO_BIG, "the reason is longer than %d characters",
-             ADMISSION_REASON_MAX);
+    (void)ppn_fail(why, PPN_ERROR_TOO_BIG, "the reason is longer than %d characters",
+                   ADMISSION_REASON_MAX);
     return false;
 }
 

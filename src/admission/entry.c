@@ -141,7 +141,7 @@ struct ppn_hash admission_body_id(const struct admission_crypto *crypto, struct 
 struct ppn_slice admission_sign_transcript(const struct ppn_hash *id,
                                            uint8_t buffer[static ADMISSION_SIGN_TRANSCRIPT])
 {
-    static const char domain[14] = "ppn-log-sign-1";
+    [[gnu::nonstring]] static const char domain[14] = "ppn-log-sign-1";
     memcpy(buffer, domain, sizeof domain);
     memcpy(buffer + sizeof domain, id->bytes, sizeof id->bytes);
     return ppn_slice(buffer, ADMISSION_SIGN_TRANSCRIPT);

@@ -7,14 +7,6 @@ ppn_core(app_recipe SOURCES ${readers} LINK ppn_input_user_data)
 ppn_core(app_core SOURCES ${core} LINK ppn_backup_core ppn_input ppn_wire PkgConfig::JANSSON)
 ppn_library(app SOURCES ${shell} LINK ppn_app_core ppn_backup ppn_node_api ppn_people)
 
-# update_scripts.c includes these scripts as lists of bytes.
-foreach(name compose website)
-    file(READ ${PROJECT_SOURCE_DIR}/recipes/${name}/update script HEX)
-    string(REGEX REPLACE "(..)" "0x\\1," script ${script})
-    file(CONFIGURE OUTPUT ${name}_update.inc CONTENT "${script}\n")
-endforeach()
-target_include_directories(ppn_app PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-
 # ppn looks for the runner and the recipes in ../share/ppn from its own folder.
 configure_file(ppn-app.sh ${CMAKE_BINARY_DIR}/share/ppn/ppn-app COPYONLY)
 install(PROGRAMS ppn-app.sh DESTINATION share/ppn RENAME ppn-app)

@@ -43,10 +43,10 @@ static const char check_plain[] =
  * website had no fetch script, so a guest that has their update script gets the current update
  * script on standard input. */
 static const uint8_t compose_update[] = {
-#include "compose_update.inc"
+#embed "../../recipes/compose/update"
 };
 static const uint8_t website_update[] = {
-#include "website_update.inc"
+#embed "../../recipes/website/update"
 };
 #define FETCH_RECIPE                                                                               \
     "cd /var/lib/ppn-app/recipe/scripts || exit 0; [ ! -s fetch ] || exec " RUNNER " fetch; "      \

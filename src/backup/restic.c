@@ -33,9 +33,9 @@ enum {
 };
 
 enum queue { MAIN, LIGHT, RESTORES, OVERLAYS, CHECKS, PROTECTION, UNQUEUED, QUEUES };
-static const unsigned running_max[QUEUES] = {
-    [MAIN] = 1,   [LIGHT] = 2,      [RESTORES] = 2,       [OVERLAYS] = 1,
-    [CHECKS] = 1, [PROTECTION] = 1, [UNQUEUED] = JOBS_MAX};
+static const unsigned running_max[QUEUES] = {[MAIN] = 1,           [LIGHT] = 2,  [RESTORES] = 2,
+                                             [OVERLAYS] = 1,       [CHECKS] = 1, [PROTECTION] = 1,
+                                             [UNQUEUED] = JOBS_MAX};
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 

@@ -681,11 +681,11 @@ static struct backup_machine evaluate_tester(const struct node_flows *flows,
     if (**remedy == '\0')
         *remedy = placement_way_out(&verdict);
     if (!fits || !gets_key(flows, &node->id, vm)) {
-        size_t size = strlen(reasons->text);
-        if (size == 0)
-            reasons->advice = why.advice;
-        (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
-                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why.text);
+        struct ppn_failure before = *reasons;
+        bool first = before.text[0] == '\0';
+        (void)ppn_fail(reasons, before.code, "%s%s%s cannot boot it: %s", before.text,
+                       first ? "" : "; ", node->name, why.text);
+        reasons->advice = first ? why.advice : before.advice;
         return (struct backup_machine){0};
     }
     return (struct backup_machine){.id = node->id,

@@ -54,7 +54,7 @@ static struct ppn_step read_step(const json_t *json)
 struct ppn_advice ppn_advice_read(const json_t *object)
 {
     const char *cause = json_string_value(json_object_get(object, "cause_code"));
-    return (struct ppn_advice){.cause = (uint8_t)ppn_cause_parse(cause),
+    return (struct ppn_advice){.cause = ppn_cause_parse(cause),
                                .next = read_step(json_object_get(object, "next")),
                                .other = read_step(json_object_get(object, "other"))};
 }

@@ -60,7 +60,7 @@ struct ppn_advice ppn_advice_unpack(const struct ppn_packed_advice *packed)
     struct ppn_packed_advice copy = *packed;
     char *rest = copy.text;
     copy.text[PPN_PACKED_ADVICE_MAX] = '\0';
-    struct ppn_advice advice = {.cause = (uint8_t)ppn_cause_parse(cut(&rest, '|'))};
+    struct ppn_advice advice = {.cause = ppn_cause_parse(cut(&rest, '|'))};
     advice.next = unpack_step(cut(&rest, '|'));
     advice.other = unpack_step(cut(&rest, '|'));
     return advice;

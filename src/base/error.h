@@ -32,7 +32,7 @@
     X(PERMISSION, "permission denied by the operating system")                                     \
     X(READ_ONLY, "the disk can only be read")
 
-enum ppn_error {
+enum [[nodiscard]] ppn_error {
 #define X(name, text) PPN_ERROR_##name,
     PPN_ERRORS(X)
 #undef X

@@ -30,7 +30,7 @@ _Static_assert(PPN_ACTIONS <= UINT8_MAX && PPN_CAUSES <= UINT8_MAX, "each is kep
 struct ppn_step ppn_step(enum ppn_action action, const char *first, const char *second)
 {
     const char *given[PPN_STEP_ARGUMENTS] = {first, second};
-    struct ppn_step step = {.action = (uint8_t)action};
+    struct ppn_step step = {.action = action};
     PPN_ASSERT(action < PPN_ACTIONS);
     char name[PPN_STEP_NAME_MAX + 1];
     for (unsigned i = 0; i < PPN_STEP_ARGUMENTS && ppn_action_argument(action, i, name); i++) {

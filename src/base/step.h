@@ -18,7 +18,7 @@
 #include "base/error.h"
 
 /* The numbers are neither sent nor stored; the names are. */
-enum ppn_action {
+enum ppn_action : uint8_t {
     PPN_ACTION_NONE,
 #define STEP(id, name, arguments, command, without_shell) PPN_ACTION_##id,
 #include "base/steps.def"
@@ -26,7 +26,7 @@ enum ppn_action {
     PPN_ACTIONS
 };
 
-enum ppn_cause {
+enum ppn_cause : uint8_t {
     PPN_CAUSE_NONE,
 #define CAUSE(id, name) PPN_CAUSE_##id,
 #include "base/causes.def"
@@ -37,7 +37,7 @@ enum ppn_cause {
 /* PPN_STEP(MOVE, vm, node) takes the arguments that its row names. Trailing arguments may be
  * omitted, and any may be NULL. An argument that is too long is omitted rather than truncated,
  * because a truncated name could refer to something else. */
-#define PPN_STEP(...)                           PPN_STEP_OF(PPN_ACTION_##__VA_ARGS__, NULL, NULL, NULL)
+#define PPN_STEP(...) PPN_STEP_OF(PPN_ACTION_##__VA_ARGS__, NULL, NULL, NULL)
 #define PPN_STEP_OF(action, first, second, ...) ppn_step(action, first, second)
 #define PPN_NEXT(...)                                                                              \
     ((struct ppn_advice){.next = PPN_STEP_OF(PPN_ACTION_##__VA_ARGS__, NULL, NULL, NULL)})

@@ -2,6 +2,7 @@
 #include "host/swap.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,7 +52,7 @@ static bool parse_area(const char *line, struct host_swap *area)
         return false;
     area->file = strcmp(type, "file") == 0;
     return area->path[0] == '/' && (area->file || strcmp(type, "partition") == 0) &&
-           !__builtin_mul_overflow(used_kib, 1024U, &area->used_bytes);
+           !ckd_mul(&area->used_bytes, used_kib, 1024U);
 }
 
 bool host_swaps_parse(const char *text, struct host_swaps *swaps)

@@ -24,8 +24,8 @@ enum {
 };
 
 static const char script[] = {
-#include "guest_script.inc"
-    '\0'};
+#embed "guest.sh" suffix(, '\0')
+};
 
 _Static_assert(sizeof(script) + 256 < ANSWER_MAX, "the script fits into an answer");
 

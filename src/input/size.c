@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "input/size.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "input/text.h"
@@ -41,11 +42,10 @@ static bool multiply(struct ppn_slice integer, struct ppn_slice fraction, uint64
     for (size_t i = fraction.size; i-- > 0;)
         part = ((uint64_t)(fraction.data[i] - '0') * scale + part) / 10;
     for (size_t i = 0; i < integer.size; i++) {
-        if (__builtin_mul_overflow(number, 10U, &number) ||
-            __builtin_add_overflow(number, integer.data[i] - '0', &number))
+        if (ckd_mul(&number, number, 10U) || ckd_add(&number, number, integer.data[i] - '0'))
             return false;
     }
-    if (__builtin_mul_overflow(number, scale, &number))
+    if (ckd_mul(&number, number, scale))
         return false;
     *bytes = number + part;
     return true;
@@ -90,17 +90,18 @@ enum ppn_error input_size_plausible(const char *text, uint64_t bytes, enum input
 bool input_seconds(const char *text, uint32_t *seconds)
 {
     const char *unit = text;
-    uint64_t value = 0;
-    for (; *unit >= '0' && *unit <= '9' && value <= UINT32_MAX; unit++)
-        value = value * 10 + (uint64_t)(*unit - '0');
-    uint64_t scale = *unit == '\0' || *unit == 's' ? 1
+    uint32_t value = 0;
+    for (; *unit >= '0' && *unit <= '9'; unit++)
+        if (ckd_mul(&value, value, 10) || ckd_add(&value, value, *unit - '0'))
+            return false;
+    uint32_t scale = *unit == '\0' || *unit == 's' ? 1
                      : *unit == 'm'                ? 60
                      : *unit == 'h'                ? 3600
                      : *unit == 'd'                ? 86400
                                                    : 0;
     if (unit == text || scale == 0 || (*unit != '\0' && unit[1] != '\0') ||
-        value > UINT32_MAX / scale)
+        ckd_mul(&value, value, scale))
         return false;
-    *seconds = (uint32_t)(value * scale);
+    *seconds = value;
     return true;
 }

@@ -8,7 +8,7 @@ struct ppn_slice selftest_image(void)
 {
 #ifdef __x86_64__
     static const uint8_t bytes[] = {
-#include "guest.inc"
+#embed "guest.raw"
     };
     return ppn_slice(bytes, sizeof(bytes));
 #else

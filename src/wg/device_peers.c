@@ -4,6 +4,7 @@
 #include <linux/genetlink.h>
 #include <linux/wireguard.h>
 #include <sodium.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,8 +88,8 @@ static bool parse_number(const char *text, uint64_t *value)
 {
     *value = 0;
     for (const char *digit = text; *digit != '\0'; digit++) {
-        if (*digit < '0' || *digit > '9' || __builtin_mul_overflow(*value, 10U, value) ||
-            __builtin_add_overflow(*value, (uint64_t)(*digit - '0'), value))
+        if (*digit < '0' || *digit > '9' || ckd_mul(value, *value, 10U) ||
+            ckd_add(value, *value, (uint64_t)(*digit - '0')))
             return false;
     }
     return text[0] != '\0';

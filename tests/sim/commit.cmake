@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # cmake -DSOURCE=... -DOUT=... -P commit.cmake: writes OUT, which names the commit in SOURCE, if that
 # is news.
 execute_process(COMMAND git -C ${SOURCE} describe --always --dirty

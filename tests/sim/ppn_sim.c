@@ -148,8 +148,8 @@ static bool option_read(struct command *command, int option, const char *text)
 
 static int run_many(struct command *command)
 {
-    uint64_t failed = 0, runs = 0;
-    for (uint64_t seed = command->first;; seed++, runs++) {
+    uint64_t failed = 0;
+    for (uint64_t seed = command->first;; seed++) {
         struct scenario_result result;
         command->options.seed = seed;
         if (isatty(STDERR_FILENO))

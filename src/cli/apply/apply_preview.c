@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "cli/apply/apply_preview.h"
 
+#include <stdckdint.h>
+
 #include "base/json.h"
 #include "base/publication.h"
 #include "cli/apply/apply_ports.h"
@@ -94,7 +96,7 @@ static void add_needs(struct preview *p, const json_t *answer)
     {
         json_int_t sum,
             before = json_integer_value(json_object_get(json_object_get(p->planned, p->node), key));
-        if (!__builtin_add_overflow(before, json_integer_value(amount), &sum))
+        if (!ckd_add(&sum, before, json_integer_value(amount)))
             (void)ppn_json_put(sums, key, json_integer(sum));
     }
     (void)ppn_json_put(p->planned, p->node, sums);

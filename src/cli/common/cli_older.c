@@ -24,7 +24,7 @@ void cli_older_failure(struct ppn_failure *failure)
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
         if (failure->advice.cause == PPN_CAUSE_NONE &&
             strstr(failure->text, refusals[i].words) != NULL)
-            failure->advice.cause = (uint8_t)refusals[i].cause;
+            failure->advice.cause = refusals[i].cause;
     }
 }
 

@@ -28,7 +28,7 @@ enum { VHD_FIXED = 2, VHD_DIFFERENCING = 4, VDI_FIXED = 2 };
 #define MAGIC(at, text) at, text, sizeof(text) - 1
 #define ENCRYPTED       "it is encrypted; decrypt it first"
 #define UNPACK_FIRST    ", which PPN cannot unpack; unpack it, and add the disk"
-#define PARALLELS       "it is a Parallels disk; convert it: qemu-img convert -O qcow2 FILE NEW.qcow2"
+#define PARALLELS "it is a Parallels disk; convert it: qemu-img convert -O qcow2 FILE NEW.qcow2"
 
 struct magic {
     size_t at;

@@ -32,7 +32,7 @@ enum {
 };
 
 static const uint8_t script[] = {
-#include "remote_sh.inc"
+#embed "remote.sh"
 };
 
 /* The folder is not in TMPDIR, because a socket's path has at most 107 bytes. These variables are

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include <stdckdint.h>
 #include <string.h>
 #include <time.h>
 
@@ -185,7 +186,7 @@ static int resolve_disk_growth(struct cli *cli, const char *typed)
         return cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
                         "there is no VM %s; see {next}", typed);
 
-    if (__builtin_add_overflow(cli_number(vm, "disk_bytes", 0), growth, &size))
+    if (ckd_add(&size, cli_number(vm, "disk_bytes", 0), growth))
         size = INT64_MAX; /* the node's refusal names its limit */
     (void)json_object_set_new(cli->body, "disk_bytes", json_integer(size));
     return CLI_OK;

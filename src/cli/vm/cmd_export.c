@@ -14,8 +14,7 @@
 
 enum { BLOCK = EXPORT_BLOCK, FLUSH_BYTES = 32 * 1024 * 1024, HEADERS_BYTES = VM_MANIFEST_TEXT_MAX };
 
-struct export
-{
+struct export {
     struct cli *cli;
     struct export_file out;
     uint64_t size, flushed; /* bytes of the tar that were written, and flushed */
@@ -192,7 +191,7 @@ static void report(const struct export *export, const json_t *task)
     cli_size_text(export->size, size);
     if (export->cli->json)
         cli_print_json(json_pack("{s:i, s:O, s:I}", "schema", API_SCHEMA, "task", task,
-                                 "size_bytes", (json_int_t) export->size));
+                                 "size_bytes", (json_int_t)export->size));
     else if (export->manifest.config.demand.sealed)
         (void)printf("%s is in %s (%s). It stays sealed: only a sealed machine of this pool or the "
                      "recovery phrase can open it.\n",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "monitor/core/proc.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 enum { SECTOR_BYTES = 512 }; /* in /proc/diskstats, whatever the disk's sector size */
@@ -11,8 +12,8 @@ static bool numbers(const char **at, uint64_t *values, uint32_t count)
         *at += strspn(*at, " ");
         const char *first = *at;
         for (values[i] = 0; **at >= '0' && **at <= '9'; (*at)++)
-            if (__builtin_mul_overflow(values[i], 10U, &values[i]) ||
-                __builtin_add_overflow(values[i], (uint64_t)(**at - '0'), &values[i]))
+            if (ckd_mul(&values[i], values[i], 10U) ||
+                ckd_add(&values[i], values[i], (uint64_t)(**at - '0')))
                 return false;
         if (*at == first)
             return false;

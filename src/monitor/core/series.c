@@ -133,7 +133,9 @@ void metrics_series_take(struct metrics_series *series, const struct metrics_rea
     series->read_ms = now_ms;
     series->metrics.window_ms = (uint32_t)window_ms;
     advance(series, minute);
-    for (uint32_t i = 0; i < series->columns; i++) {
+    const uint32_t columns = series->columns;
+    PPN_ASSERT(columns <= METRICS_OF_MACHINE);
+    for (uint32_t i = 0; i < columns; i++) {
         uint64_t value = reading->value[i];
         if (value != METRIC_UNKNOWN)
             value = metric_is_counter(i) ? count(series, reading, i, now_ms)

@@ -115,7 +115,7 @@ static void watch_log(struct replica_sync *sync, const struct replica_sync_facts
         sync->failures = 0;
     if (!facts->attached || (sender->log == sync->order.log && !sender->live)) {
         bool known = facts->attached && sender->end < WRITE_LOG_FAILED;
-        sync->end = known ? (enum write_log_end)sender->end : WRITE_LOG_FAILED;
+        sync->end = known ? sender->end : WRITE_LOG_FAILED;
         note_failure(sync, sync->end == WRITE_LOG_SILENT || sync->end == WRITE_LOG_SLOW, now_ms);
         updates->broke = facts->wanted;
         stop(sync, updates);

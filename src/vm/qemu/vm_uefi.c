@@ -114,7 +114,7 @@ struct ppn_slice vm_uefi_fallback_loader(void)
 {
 #ifdef __x86_64__
     static const uint8_t program[] = {
-#include "fallback_loader.inc"
+#embed "fallback_loader.efi"
     };
     return ppn_slice(program, sizeof(program));
 #else

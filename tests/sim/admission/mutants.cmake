@@ -1,5 +1,5 @@
 # The rules of the log, each with its switch.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 # The incremental fold relies on the rules, so it is off while a rule is.

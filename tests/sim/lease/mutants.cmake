@@ -1,5 +1,5 @@
 # The rules of leases, each with its switch.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 # What the daemon does around the cores: machine.c has these switches, in this order.

@@ -1,5 +1,5 @@
 # The rules of a replica, each with its switch.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 mutant(only-the-recorded-owner)

@@ -1,5 +1,5 @@
 # The rules of scrubs and repairs, each with its switch.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 set(rules scrub/core/scrub_rules.c)

@@ -1,6 +1,6 @@
 # The rules of synchronous replication, each with its switch. Those of plain rounds and leases are in ../replica and
 # ../lease. Where two checks guard one rule, its switch breaks both.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 set(sync replica/core/replica_sync.c)

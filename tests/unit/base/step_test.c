@@ -8,12 +8,12 @@
 Test(step, a_message_gets_its_commands_from_the_table)
 {
     struct ppn_failure failure;
-    ppn_fail_with(&failure, PPN_ERROR_UNREACHABLE,
-                  PPN_NEXT_OR(PPN_STEP(TAKEOVER, "attic"), PPN_STEP(MOVE, "web")),
-                  "%s is down: {next}, or {other}", "attic");
+    (void)ppn_fail_with(&failure, PPN_ERROR_UNREACHABLE,
+                        PPN_NEXT_OR(PPN_STEP(TAKEOVER, "attic"), PPN_STEP(MOVE, "web")),
+                        "%s is down: {next}, or {other}", "attic");
     cr_assert_str_eq(failure.text, "attic is down: ppn takeover attic, or ppn move web NODE");
     cr_assert_eq(failure.advice.next.action, PPN_ACTION_TAKEOVER);
-    ppn_fail(&failure, PPN_ERROR_IO, "another failure");
+    (void)ppn_fail(&failure, PPN_ERROR_IO, "another failure");
     cr_assert_eq(failure.advice.next.action, PPN_ACTION_NONE);
 }
 

@@ -24,7 +24,7 @@ enum {
 };
 
 /* Why a log has ended. The values are sent, and must not change. */
-enum write_log_end {
+enum write_log_end : uint32_t {
     WRITE_LOG_ORDERED, /* the daemon ended it, or there has never been a log */
     WRITE_LOG_SILENT,  /* the receiver acknowledged nothing within the timeout */
     WRITE_LOG_SLOW,    /* the receiver answers, but flushes wait too long or too often */
@@ -57,12 +57,12 @@ struct write_log_order {
 /* Sent when a daemon connects, after each order, when `live` or `checkpoints` change, and with each
  * heartbeat. */
 struct write_log_status {
-    uint64_t serial;      /* the serial of the last order on this connection, or 0 */
-    uint64_t log;         /* as in the last order */
-    uint64_t checkpoints; /* how many checkpoints are on the target's disk */
-    uint64_t position;    /* the end of the log */
-    uint32_t live;        /* 1 if the target has confirmed every flush since the log began */
-    uint32_t end;         /* an enum write_log_end, if the log is not live */
+    uint64_t serial;        /* the serial of the last order on this connection, or 0 */
+    uint64_t log;           /* as in the last order */
+    uint64_t checkpoints;   /* how many checkpoints are on the target's disk */
+    uint64_t position;      /* the end of the log */
+    uint32_t live;          /* 1 if the target has confirmed every flush since the log began */
+    enum write_log_end end; /* if the log is not live */
 };
 
 /* What a probe has measured between two machines. The times are medians. */

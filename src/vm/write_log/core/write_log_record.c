@@ -66,7 +66,6 @@ bool write_log_ack_decode(const uint8_t bytes[static WRITE_LOG_ACK], struct writ
     *ack = (struct write_log_ack){.position = ppn_read_u64(bytes),
                                   .unix_ms = (int64_t)ppn_read_u64(bytes + 8),
                                   .ended = ended != 0,
-                                  .end = end < WRITE_LOG_FAILED ? (enum write_log_end)end
-                                                                : WRITE_LOG_FAILED};
+                                  .end = end < WRITE_LOG_FAILED ? end : WRITE_LOG_FAILED};
     return ended <= 1 && ack->unix_ms >= 0;
 }
