@@ -13,12 +13,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
+      - uses: ./.github/actions/toolchain
       - run: sudo tools/test --all
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
-          init-shell: none
-      - run: sudo env PATH="$RUNNER_TEMP/bin:$PATH" tools/install-servers
+      - run: sudo tools/install-servers
       - name: Test backups against MinIO
         run: (cd tests/system && grep -l '^# run. ci' backup/*) | xargs sudo tools/test --all
   release:
@@ -28,6 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
+      - uses: ./.github/actions/toolchain
       - run: sudo tools/release --build build/weekly
       - run: sudo PPN_RELEASE="$PWD/build/weekly" tools/test --long release-boot release-install
       - uses: actions/upload-artifact@v4

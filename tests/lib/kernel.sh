@@ -3,7 +3,8 @@
 # so they have KVM and WireGuard even where this machine has neither. Their network is a namespace with no way out.
 # shellcheck source=tests/lib/kernel-disk.sh
 . "$(dirname "${BASH_SOURCE[0]}")/kernel-disk.sh"
-PATH=/usr/sbin:/usr/bin:$PATH
+# shellcheck source=tools/toolchain.d/prefer-debian.sh
+. "$root/tools/toolchain.d/prefer-debian.sh"
 : "${PPN_IMAGES:=$root/build/images}"
 lab=kernel-$$
 work=$kept/$lab

@@ -21,7 +21,7 @@ favour_guests() (
 # The daemons save samples of their answers here, for tools/check-answers.
 [ -n "${PPN_BENCH-}" ] || { export PPN_LAB_ANSWERS=${PPN_LAB_ANSWERS:-$root/build/answers} && mkdir -p "$PPN_LAB_ANSWERS" 2>/dev/null; }
 test_command=("$0" "$@")
-PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
+. "$root/tools/toolchain.d/prefer-debian.sh"
 . "$root/tests/lib/wait.sh"
 . "$root/tests/lib/commands.sh"
 . "$root/tests/lib/assert.sh"

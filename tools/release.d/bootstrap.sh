@@ -25,14 +25,17 @@ bootstrap() { # SUITE COMPONENTS TARGET [OPTION OF mmdebstrap...]
 }
 
 # Runs SCRIPT in /srv of a throw-away Debian, where FOLDER is mounted. It sees nothing of this machine's paths, programs, name
-# and environment. Only the certificates come along, which npm needs behind a proxy.
+# and environment. Only the certificates come along, which npm needs behind a proxy, and $PPN_TOOLCHAIN, if that
+# names a folder from "tools/toolchain fetch".
 in_debian() { # SUITE FOLDER SCRIPT [OPTION OF mmdebstrap...]
     # shellcheck disable=SC2016 # for the shell of the hook
     local enter='[ ! -d /usr/local/share/ca-certificates ] || cp -r --parents /usr/local/share/ca-certificates "$0"
         mount --rbind "$0" "$0"
         mount --bind "$PPN_FOLDER" "$0/srv"
+        [ -z "$PPN_TOOLCHAIN" ] || mount --mkdir --bind --read-only "$PPN_TOOLCHAIN" "$0/opt/ppn-toolchain"
         hostname ppn
-        exec chroot "$0" /usr/bin/env -i -C /srv PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
+        exec chroot "$0" /usr/bin/env -i -C /srv PATH=/opt/ppn-toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+            LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
             ${SOURCE_DATE_EPOCH:+SOURCE_DATE_EPOCH=$SOURCE_DATE_EPOCH} PPN_DEBIAN_MIRROR="$PPN_DEBIAN_MIRROR" sh -ec "$PPN_SCRIPT"'
     # shellcheck disable=SC2016
     PPN_FOLDER=$2 PPN_SCRIPT=$3 PPN_ENTER=$enter bootstrap "$1" main /dev/null --format=null "${@:4}" \

@@ -1,4 +1,4 @@
-foreach(test debian-sources derivatives helpers lint package-version redefinitions runner)
+foreach(test debian-sources derivatives helpers lint package-version redefinitions runner toolchain)
     ppn_check(tools_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test})
     set_tests_properties(tools_${test} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
