@@ -36,17 +36,38 @@ write() { # PATH MODE, with the text on standard input
     mv -f "$1.ppn-new" "$1"
 }
 
-# Busybox has no flock. The link names the process that holds the lock, and /run is empty after a boot.
-try_lock() { # NAME
-    lock=/run/ppn-app.$1
-    if [ -L "$lock" ] && owner=$(readlink "$lock") && ! is_runner "$owner" && mkdir "$lock.$owner" 2>/dev/null; then
-        [ "$(readlink "$lock")" != "$owner" ] || rm "$lock"
-        rmdir "$lock.$owner"
-    fi
-    ln -s $$ "$lock" 2>/dev/null
+# A lock is a link to its owner's pid, because Debian's busybox has no flock, and earlier runners read the same links.
+# It is free as soon as the owner has ended, and no daemon can inherit it.
+try_lock() { take_link "$1" "/run/ppn-app.$1"; } # NAME
+is_locked() { [ -L "/run/ppn-app.$1" ] && owner=$(readlink "/run/ppn-app.$1") && can_own "$1" "$owner"; } # NAME
+
+# A stale link may be replaced only by the owner of its guard, LINK.PID. The guard is a lock of the same kind, and one
+# rename turns it into the link, so a runner can be killed at any step.
+take_link() { # NAME LINK
+    [ -L "$2" ] || { ln -sT $$ "$2" 2>/dev/null; return; }
+    owner=$(readlink "$2") && ! can_own "$1" "$owner" || return 1
+    set -- "$1" "$2" "$owner" "$2.$owner"
+    # An earlier runner's guard is a folder that names no owner. That runner needs milliseconds, unless it was killed.
+    if [ -d "$4" ]; then sleep 5 && set -- "$1" "$2" "$3" "$4/guard"; fi
+    take_link "$1" "$4" || return 1
+    [ "$(readlink "$2")" = "$3" ] && ! can_own "$1" "$3" || { rm "$4"; return 1; }
+    mv -fT "$4" "$2" || return 1
+    [ ! -d "$2.$3" ] || rmdir "$2.$3" 2>/dev/null || :
 }
-is_locked() { [ -L "/run/ppn-app.$1" ] && owner=$(readlink "/run/ppn-app.$1") && is_runner "$owner"; } # NAME
-is_runner() { [ -d "/proc/$1" ] && grep -qs ppn-app "/proc/$1/cmdline"; } # PID
+
+# Pids are reused, so only another runner whose command takes this lock counts. If such a runner has merely been given
+# the last owner's pid, it finds its own pid in the link, and takes the lock properly.
+can_own() { # NAME PID
+    [ "$2" != $$ ] && read_verb "$2" || return 1
+    case $1:$verb in "$1:$1" | job:action | job:refresh) ;; *) return 1 ;; esac
+}
+read_verb() { # PID; sets $verb, or fails if that process is not a runner
+    [ -d "/proc/$1" ] && verb=$(tr '\0 ' ' _' 2>/dev/null <"/proc/$1/cmdline") || return 1
+    case $verb in *sh\ *ppn-app\ *) verb=${verb#*ppn-app } && verb=${verb%% *} ;; *) return 1 ;; esac
+}
+
+# The shell reaps a background job at any time, after which "kill -0" could find another process with its pid.
+is_child() { read_line "/proc/$1/stat" 2>/dev/null && case ${line##*) } in [!Z]" $$ "*) ;; *) false ;; esac; } # PID
 
 # 100 bits, without the characters that people confuse.
 new_secret() { head -c 1024 /dev/urandom | LC_ALL=C tr -dc a-km-np-z2-9 | cut -c 1-20; }
@@ -472,12 +493,15 @@ status() {
     answer status timeout 120 </dev/null
 }
 
-# It takes the jobs' lock, because reverting a setup or an update would undo the action.
+is_refreshing() { owner=$(readlink /run/ppn-app.job) && read_verb "$owner" && [ "$verb" = refresh ]; }
+
+# It takes the jobs' lock, because reverting a setup or an update would undo the action. It waits 20 seconds for other
+# work, but 60 for a refresh, which nobody has asked for. The node gives up after 120.
 action() { # NAME [PERSON], with the fields on standard input
-    tries=20
+    patience=60
     until need_script action && try_lock job; do
-        tries=$((tries - 1))
-        [ $tries -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
+        if is_refreshing; then patience=$((patience - 1)); else patience=$((patience - 3)); fi
+        [ $patience -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
         sleep 1
     done
     [ ! -s "$recipe/scripts/report" ] || trap 'touch /run/ppn-app.changed' EXIT
@@ -660,16 +684,31 @@ rest() {
     [ ! -e /run/ppn-app.changed ] || rm /run/ppn-app.changed
 }
 
+# The node refuses updates while a process "job resume" exists (update_scripts.c). A setup starts the watcher, and that
+# process would outlive the setup, so it is started only when no other job is running.
+resume_setup() {
+    while is_interrupted; do
+        if ! is_locked job && ! is_locked restore && is_interrupted; then
+            sh $program job resume </dev/null >>"$state/log" 2>&1 && return
+            [ $? = $busy ] || return
+        fi
+        sleep 5
+    done
+}
+
 watch() {
     try_lock watch || exit 0
     for folder in "$state"/tmp/*; do [ "$folder" = "$(scratch)" ] || rm -rf "$folder"; done
-    ! is_interrupted || sh $program job resume </dev/null >>"$state/log" 2>&1 &
-    pause=5 round=0
+    resume_setup &
+    pause=5 round=0 grower=none
     find_disk
     while :; do
         keep_route
         read_sizes
-        if ! has_grown && ! is_locked grow; then sh $program grow >/dev/null & fi
+        if ! has_grown && ! is_child "$grower" && ! is_locked grow; then
+            sh $program grow >/dev/null &
+            grower=$!
+        fi
         if check >/dev/null 2>&1; then
             report ok
             pause=30
@@ -928,15 +967,14 @@ job_update() {
 }
 
 take_locks() { ! is_locked restore && try_lock job; }
+is_booting() { has_systemd && case $(systemctl is-system-running) in initializing | starting) ;; *) false ;; esac; }
 
 job() { # apply|resume|fetch|update [FOLDER]
     if [ "$1" = resume ]; then
-        ! has_systemd || systemctl is-system-running --wait >/dev/null || :
-        # A setup starts the watcher, so this usually waits for a setup that is still running. It must end together with
-        # that setup, because no update can begin while this process exists.
-        until take_locks; do
-            for _ in $(seq 10); do sleep 1 && is_interrupted || return 0; done
-        done
+        # It never waits for another job; resume_setup does that. It holds no lock during the boot, so that ppn up can
+        # repair a guest whose boot does not end.
+        while is_interrupted && ! is_locked job && is_booting; do sleep 1; done
+        ! is_booting && take_locks || exit $busy
     elif ! take_locks; then
         echo "Waiting for the work that is already running in the VM"
         until take_locks; do sleep 1; done
@@ -954,7 +992,7 @@ run_detached() { # RUNNER JOB [FOLDER]
     exec 4>>"$log"
     mv "$log" "$state/log"
     setsid sh "$1" job "$2" "${3-}" </dev/null >&4 2>&1 3<&- 4>&- &
-    while kill -0 $! 2>/dev/null; do
+    while is_child $!; do
         cat <&3
         sleep 1
     done
