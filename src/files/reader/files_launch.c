@@ -17,6 +17,8 @@
 #include <unistd.h>
 
 #include "base/number.h"
+#include "files/reader/files_appliance.h"
+#include "files/reader/files_console.h"
 #include "files/reader/files_guest.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -168,6 +170,51 @@ static void add_ranges(guestfs_h *g, const char *image, char **ranges)
     }
 }
 
+/* The appliance has a cache of its own, so that one built from the uncorrected input is never used.
+ * If LIBGUESTFS_PATH names a finished appliance, there is nothing to correct. */
+static void prepare_appliance(guestfs_h *g, const char *folder)
+{
+    char from[OS_PATH_MAX], to[OS_PATH_MAX], cache[OS_PATH_MAX];
+    struct ppn_failure failure;
+    (void)snprintf(from, sizeof(from), "%s/supermin.d", guestfs_get_path(g));
+    (void)snprintf(to, sizeof(to), "%s/supermin.d", folder);
+    if (!os_file_exists(from))
+        return;
+
+    char *caches = guestfs_get_cachedir(g);
+    (void)snprintf(cache, sizeof(cache), "%s/ppn-files-%u", caches, (unsigned)geteuid());
+    free(caches);
+    if (os_directory_make(cache, 0700, &failure) != PPN_OK ||
+        files_appliance_prepare(from, to, "/var/lib/dpkg/info", &failure) != PPN_OK)
+        give_up("cannot build its appliance", failure.text);
+    if (guestfs_set_cachedir(g, cache) != 0 || guestfs_set_path(g, folder) != 0)
+        give_up("libguestfs", guestfs_last_error(g));
+}
+
+static void on_output(guestfs_h *, void *console, uint64_t event, int, int, const char *bytes,
+                      size_t size, const uint64_t *, size_t)
+{
+    if (event == GUESTFS_EVENT_APPLIANCE)
+        files_console_add(console, bytes, size);
+}
+
+/* This also takes the warnings of libguestfs, because ppn-node reports only the first line of
+ * stderr. */
+static void start_appliance(guestfs_h *g)
+{
+    struct files_console console = {};
+    char text[PPN_FAILURE_TEXT_MAX];
+    int listener = guestfs_set_event_callback(
+        g, on_output, GUESTFS_EVENT_APPLIANCE | GUESTFS_EVENT_WARNING, 0, &console);
+
+    if (guestfs_launch(g) != 0) {
+        files_console_explain(&console, guestfs_last_error(g), text, sizeof(text));
+        (void)fprintf(stderr, "%s\n", text);
+        _exit(1);
+    }
+    guestfs_delete_event_callback(g, listener);
+}
+
 guestfs_h *files_launch(const char *folder, bool encrypted, char **ranges)
 {
     char server[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
@@ -189,9 +236,10 @@ guestfs_h *files_launch(const char *folder, bool encrypted, char **ranges)
         add_drive(g, server);
     if (guestfs_set_tmpdir(g, folder) != 0 || guestfs_set_backend(g, "direct") != 0 ||
         guestfs_set_memsize(g, MEMORY_MIB) != 0 ||
-        guestfs_config(g, "-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0 ||
-        guestfs_launch(g) != 0)
+        guestfs_config(g, "-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0)
         give_up("libguestfs", guestfs_last_error(g));
+    prepare_appliance(g, folder);
+    start_appliance(g);
     /* Nobody can connect to the disk from now on, and a kill leaves nothing behind. */
     enum ppn_error left = os_delete(folder, NULL);
     (void)left;
