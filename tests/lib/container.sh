@@ -73,7 +73,7 @@ container_end() {
     [ $status = 0 ] || for procs in "$containers"/*/cgroup/payload/init.scope/cgroup.procs; do
         nsenter --all --target "$(head -n 1 "$procs")" timeout 30 journalctl --no-pager -n 60
     done
-    kill "$container_guests"
+    end_jobs "$container_guests"
     wait "$container_guests"
     [ $status = 0 ] || tail -v -n 25 "$containers"/*/console
     rm -rf --one-file-system "$containers"

@@ -8,7 +8,7 @@ collector=
 
 counter_end() {
     local status=$? node
-    [ -z "$collector" ] || kill "$collector" 2>/dev/null
+    end_jobs "$collector"
     for node in "${small_disks[@]}"; do
         lab stop "$node" 2>/dev/null
         umount -l "$lab_folder/nodes/$node/state"

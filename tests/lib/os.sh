@@ -175,7 +175,7 @@ power_on() {
     within 60 test -s "$work/qemu.pid" || fail "QEMU: $(tail -n 3 "$work/serial")"
 }
 cut_power() {
-    while kill -0 "$power" 2>/dev/null; do
+    while job_runs "$power"; do
         kill -KILL "$(cat "$work/qemu.pid" 2>/dev/null)" 2>/dev/null
         sleep 0.1
     done

@@ -23,5 +23,5 @@ ppn_behind() { # NODE ARGUMENT...
     PPN_SOCKET=/run/ppn-lab/$LAB/nodes/$1/ppn.sock env --default-signal=INT "$PPN_BIN/ppn" "${@:2}" >"$work/said" 2>&1 &
     behind=$!
 }
-has_ended() { ! kill -0 "$behind"; }
+has_ended() { ! job_runs "$behind"; }
 ends_well() { { within 90 has_ended && wait "$behind"; } || fail "the command did not end well: $(cat "$work/said")"; }

@@ -23,7 +23,7 @@ fetch_begins() { # NODE NAME
     on "$1" ppn image fetch "$2" >"$folder/fetch" 2>&1 &
     fetch=$!
 }
-has_ended() { ! kill -0 "$1"; }
+has_ended() { ! job_runs "$1"; }
 fetch_succeeds() { # NODE NAME
     within 120 has_ended "$fetch" || fail "the fetch does not end"
     wait "$fetch" || fail "the fetch failed: $(cat "$folder/fetch")"

@@ -54,7 +54,7 @@ usb_serve() { # NODE [OTHER]
     within 10 test -S "$socket" || fail "no socket for ppn-usb: $(cat "$usb_disks/log")"
 }
 usb_stop() {
-    [ ${#usb_servers[@]} = 0 ] || kill "${usb_servers[@]}"
+    end_jobs "${usb_servers[@]}"
     usb_servers=()
 }
 usb_new() { truncate -s "$2" "$usb_disks/$1.disk"; }                   # DISK SIZE: it has only zeros

@@ -29,4 +29,4 @@ start_ppn_usb() { # NODE...
         within 10 test -S "/run/ppn-lab/$LAB/nodes/$node/usb.sock" || fail "no socket for ppn-usb: $(cat "$work/log")"
     done
 }
-stop_ppn_usb() { [ ${#servers[@]} = 0 ] || kill "${servers[@]}"; }
+stop_ppn_usb() { end_jobs "${servers[@]}"; }

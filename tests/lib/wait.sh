@@ -61,6 +61,17 @@ lacks() { grep "$@"; [ $? = 1 ]; } # [OPTION OF grep...] PATTERN
 # Prints the files with a match, and succeeds if there is one. grep alone fails despite a match if another file vanishes.
 files_containing() { { grep -rla -D skip "$@" || :; } | grep ''; } # [OPTION OF grep...] PATTERN FOLDER...
 
+# Use these instead of kill for a background job that may have ended. Bash reaps a job at once, and any process may then
+# get its pid.
+job_runs() { # PID
+    local wait_stat
+    read -r wait_stat 2>/dev/null <"/proc/${1:-0}/stat" && [[ ${wait_stat##*) } =~ ^.\ ($$|$BASHPID)\  ]]
+}
+end_jobs() { # PID...
+    local wait_pid
+    for wait_pid; do ! job_runs "$wait_pid" || kill "$wait_pid" 2>/dev/null || :; done
+}
+
 # A socket exists a moment before it accepts connections, and wg deletes one that refuses it.
 accepts_connections() { python3 -IS -c 'import socket, sys; socket.socket(socket.AF_UNIX).connect(sys.argv[1])' "$1"; } # SOCKET
 

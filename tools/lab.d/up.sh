@@ -218,16 +218,15 @@ start_network() { # COUNT ADMIT
 # n1's events wake the loop: who asks to join is admitted, until every node sees every node alive.
 # A second passes at most between two looks, should an event be missed.
 admit_all() { # COUNT
-    local count=$1 reader
+    local count=$1
     coproc EVENTS { exec "$lab/bin/ppn" --socket "$lab/nodes/n1/ppn.sock" events --json 2>/dev/null; }
-    reader=$EVENTS_PID
     until all_see_all "$count"; do
         admit_waiting
         still_running
         if [ "$(time_left)" -le 0 ]; then
             say "not every node sees $count nodes alive in time:"
             show_views
-            kill "$reader" 2>/dev/null
+            end_events
             lab_check
             exit 1
         fi
@@ -235,9 +234,14 @@ admit_all() { # COUNT
         read -r -t 1 -u "${EVENTS[0]}" _ 2>/dev/null || sleep 0.2
         while read -r -t 0.1 -u "${EVENTS[0]}" _ 2>/dev/null && [ "$(time_left)" -gt 0 ]; do :; done # one look for a burst
     done
-    kill "$reader" 2>/dev/null
-    wait "$reader" 2>/dev/null
+    end_events
     return 0
+}
+
+# Bash unsets EVENTS_PID when it reaps the reader, whose pid any process may then get.
+end_events() {
+    local reader=${EVENTS_PID-}
+    [ -z "$reader" ] || { kill "$reader"; wait "$reader"; } 2>/dev/null
 }
 
 admit_waiting() {
