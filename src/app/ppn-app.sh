@@ -498,10 +498,10 @@ is_refreshing() { owner=$(readlink /run/ppn-app.job) && read_verb "$owner" && [ 
 # It takes the jobs' lock, because reverting a setup or an update would undo the action. It waits 20 seconds for other
 # work, but 60 for a refresh, which nobody has asked for. The node gives up after 120.
 action() { # NAME [PERSON], with the fields on standard input
-    patience=60
+    timeout=60
     until need_script action && try_lock job; do
-        if is_refreshing; then patience=$((patience - 1)); else patience=$((patience - 3)); fi
-        [ $patience -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
+        if is_refreshing; then timeout=$((timeout - 1)); else timeout=$((timeout - 3)); fi
+        [ $timeout -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
         sleep 1
     done
     [ ! -s "$recipe/scripts/report" ] || trap 'touch /run/ppn-app.changed' EXIT
