@@ -46,12 +46,12 @@ is_locked() { [ -L "/run/ppn-app.$1" ] && owner=$(readlink "/run/ppn-app.$1") &&
 take_link() { # NAME LINK
     [ -L "$2" ] || { ln -sT $$ "$2" 2>/dev/null; return; }
     owner=$(readlink "$2") && ! can_own "$1" "$owner" || return 1
-    set -- "$1" "$2" "$owner" "$2.$owner"
+    set -- "$1" "$2" "$owner" "$2.$owner" # NAME LINK OLD-OWNER GUARD, because the recursion would overwrite variables
     # An earlier runner's guard is a folder that names no owner. That runner needs milliseconds, unless it was killed.
     if [ -d "$4" ]; then sleep 5 && set -- "$1" "$2" "$3" "$4/guard"; fi
     take_link "$1" "$4" || return 1
     [ "$(readlink "$2")" = "$3" ] && ! can_own "$1" "$3" || { rm "$4"; return 1; }
-    mv -fT "$4" "$2" || return 1
+    mv -f "$4" "$2" || return 1
     [ ! -d "$2.$3" ] || rmdir "$2.$3" 2>/dev/null || :
 }
 

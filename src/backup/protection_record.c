@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "backup/protection_record.h"
 
+#include <stdckdint.h>
+
 #include "backup/flow.h"
 #include "backup/protection_disk.h"
 #include "backup/restic/restic_bucket.h"
@@ -45,13 +47,18 @@ int64_t protection_age_ms(const json_t *record, const struct restic_repository *
     return llabs(os_clock_wall().unix_ms - (int64_t)ppn_json_count(record, "checked_unix_ms"));
 }
 
+/* Returns 0 for a date that is out of range. */
+static int64_t to_ms(uint64_t unix_s)
+{
+    int64_t unix_ms;
+    return ckd_mul(&unix_ms, unix_s, 1000) ? 0 : unix_ms;
+}
+
 /* Returns the date in milliseconds, or 0 if it has passed. */
 static int64_t in_force(const json_t *object, const char *key)
 {
-    uint64_t until_s = ppn_json_count(object, key);
-    bool valid = until_s < INT64_MAX / 1000 && (int64_t)until_s * 1000 > os_clock_wall().unix_ms;
-
-    return valid ? (int64_t)until_s * 1000 : 0;
+    int64_t until_ms = to_ms(ppn_json_count(object, key));
+    return until_ms > os_clock_wall().unix_ms ? until_ms : 0;
 }
 
 static const char *kind_of_bucket(const json_t *record, int64_t age_ms)
@@ -267,7 +274,7 @@ struct node_protection_trend node_protection_trend(const struct node_backups *ba
     return (struct node_protection_trend){
         .note = note_of(reason_of(record)),
         .failure = ppn_json_text(record, "failure"),
-        .ends_ms = until_s < INT64_MAX / 1000 ? (int64_t)until_s * 1000 : 0,
+        .ends_ms = to_ms(until_s),
         .weakened_ms = (int64_t)ppn_json_count(record, "weakened_unix_ms"),
         .failing_ms = (int64_t)ppn_json_count(record, "failing_unix_ms")};
 }

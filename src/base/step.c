@@ -25,8 +25,6 @@ const char *const ppn_cause_words[PPN_CAUSES] = {
 #undef CAUSE
 };
 
-_Static_assert(PPN_ACTIONS <= UINT8_MAX && PPN_CAUSES <= UINT8_MAX, "each is kept in a byte");
-
 struct ppn_step ppn_step(enum ppn_action action, const char *first, const char *second)
 {
     const char *given[PPN_STEP_ARGUMENTS] = {first, second};

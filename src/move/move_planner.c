@@ -260,7 +260,7 @@ static void note_new_pin(struct node_move_question *question)
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *target = node_member_name(question->flows->pool, &plan->target, scratch);
     if (config->demand.node[0] == '\0' || strcmp(config->demand.node, target) == 0 ||
-        plan->note_count == MOVE_NOTES_MAX)
+        plan->note_count >= MOVE_NOTES_MAX)
         return;
     struct ppn_advice advice = PPN_NEXT(UNPIN, config->name);
     plan->note_advice[plan->note_count] = ppn_advice_pack(advice);
@@ -308,7 +308,7 @@ static void note_replica(struct node_move_question *question, bool on_replica)
 {
     struct move_plan *plan = &question->answer.plan;
     struct ppn_node_id replica_node;
-    if (plan->note_count + 2 > MOVE_NOTES_MAX ||
+    if (plan->note_count > MOVE_NOTES_MAX - 2 ||
         !node_replicas_target_node(question->flows->replicas, &question->record.id,
                                    &replica_node) ||
         !ppn_node_id_equal(&replica_node, &plan->target))

@@ -474,7 +474,7 @@ enum ppn_error node_replicas_reached(struct node_replicas *replicas,
     int64_t now_ms = node_replica_now_ms();
     if (sender != NULL)
         sender->failed_in_move = sender->core.failures >= FAILURES_MAX;
-    if (!node_replicas_is_updating(replicas, vm, member) ||
+    if (sender == NULL || !node_replicas_is_updating(replicas, vm, member) ||
         (sender->core.fault == REPLICA_SILENT &&
          now_ms - since_ms > (int64_t)REPLICA_SILENCE_S * 1000))
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT,

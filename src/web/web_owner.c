@@ -43,7 +43,7 @@ static void find_user(char name[static PPN_NAME_MAX + 1])
     const char *user = getuid() == 0 ? getenv("SUDO_USER") : NULL;
     if (user == NULL)
         user = entry != NULL ? entry->pw_name : "";
-    if (user[0] == '\0' || user[strspn(user, plain)] != '\0' ||
+    if (user[0] == '\0' || strspn(user, plain) != strlen(user) ||
         !ppn_text_copy(name, PPN_NAME_MAX + 1, user))
         (void)snprintf(name, PPN_NAME_MAX + 1, "%u", (unsigned)getuid());
 }

@@ -1,10 +1,9 @@
 // Checks a tab's accessibility with axe-core.
 import type axe from "axe-core";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import type { Page } from "playwright-core";
 
-const SOURCE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+const SOURCE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 
 /** Runs in the browser. */
 async function audit(): Promise<string[]> {

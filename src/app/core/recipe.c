@@ -116,7 +116,9 @@ static const char *read_lines(struct app_yaml *yaml, const yaml_node_t *node, co
 static bool has_capacity(struct app_yaml *yaml, const yaml_node_t *node, size_t count, size_t max,
                          const char *what)
 {
-    return count < max || app_yaml_fail(yaml, node, "a recipe can have at most %zu %s", max, what);
+    if (count >= max)
+        (void)app_yaml_fail(yaml, node, "a recipe can have at most %zu %s", max, what);
+    return count < max;
 }
 
 static uint16_t read_number(struct app_yaml *yaml, const char *key, uint16_t max)

@@ -44,6 +44,7 @@ enum cause {
     UNKNOWN
 };
 
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the rows omit their last field.
 static const struct meaning {
     enum ppn_error error;
     bool final;       /* an immediate retry does not help */
@@ -183,7 +184,7 @@ bool restic_error_is_final(const struct restic_repository *repo, struct ppn_slic
     /* rclone prints the cause on a line of its own, and tells restic only that it has failed. */
     if (pattern < PATTERNS && input_begins(line, "rclone: ") && has(line, "Post request"))
         return meanings[patterns[pattern].cause].final;
-    if (pattern == PATTERNS || !has(line, RETRY))
+    if (pattern >= PATTERNS || !has(line, RETRY))
         return false;
     /* Data that was corrupted in transit may arrive intact on the next attempt. */
     if (meanings[patterns[pattern].cause].final &&

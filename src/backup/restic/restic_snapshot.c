@@ -31,7 +31,7 @@ static bool read_number(const char *text, uint64_t *number)
 {
     size_t length = strspn(text, "0123456789");
     *number = strtoull(text, NULL, 10);
-    return length > 0 && length <= DIGITS_MAX && text[length] == '\0';
+    return length > 0 && length <= DIGITS_MAX && length == strlen(text);
 }
 
 static bool read_hash(const char *text, struct ppn_hash *hash)

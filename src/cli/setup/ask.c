@@ -151,7 +151,7 @@ bool setup_ask(struct setup_settings *settings)
     char host[INPUT_HOST_MAX + 1] = "", question[INPUT_HOST_MAX + 64], command[COMMAND_MAX];
     struct ppn_writer words = ppn_writer(command, sizeof(command));
     (void)gethostname(host, sizeof(host) - 1);
-    host[strcspn(host, ".")] = '\0';
+    *strchrnul(host, '.') = '\0';
     (void)snprintf(question, sizeof(question), "Name of this machine [%s]: ", host);
     if (!ask_pool(settings) ||
         (setup_given(settings, "name") == NULL && !ask_name(settings, question, "name", NULL)))

@@ -40,7 +40,8 @@ static bool read_section(int fd, const Elf64_Ehdr *head, uint64_t index, Elf64_S
            read_at(fd, section, sizeof(*section), head->e_shoff + index * sizeof(*section));
 }
 
-/* Leaves `soname` unchanged unless the file is a library. */
+/* Leaves `soname` unchanged unless the file is a library. For this one field, the package
+ * should not need libelf. */
 static void read_soname(int fd, char soname[static NAME_MAX + 1])
 {
     Elf64_Ehdr head;
@@ -84,7 +85,7 @@ static bool is_beside(const char *path, const char *other)
 
 /* Returns the name of the package's library that `link` should lead to. Returns NULL if the link
  * already leads to a file of the package, or is not the link of one of its libraries. */
-static const char *lost_target(const struct package *package, const char *link)
+static const char *packaged_target(const struct package *package, const char *link)
 {
     char target[OS_PATH_MAX] = {};
     if (strstr(basename(link), ".so") == NULL || readlink(link, target, sizeof(target) - 1) < 0)
@@ -146,7 +147,7 @@ static bool check_package(void *context, const char *name)
         *at++ = '\0';
     for (const char *path = package.paths; path < package.end && !input->failed;
          path += strlen(path) + 1) {
-        const char *target = lost_target(&package, path);
+        const char *target = packaged_target(&package, path);
         input->failed = target != NULL && !replace_link(input, path, target);
     }
     free(bytes);

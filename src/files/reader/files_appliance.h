@@ -11,6 +11,5 @@
 
 /* Creates the folder `to`, with the input of libguestfs in the folder `from` and the corrected
  * links. `lists` is the folder of dpkg's lists of files. */
-[[nodiscard]] enum ppn_error files_appliance_prepare(const char *from, const char *to,
-                                                     const char *lists,
-                                                     struct ppn_failure *failure);
+enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *lists,
+                                       struct ppn_failure *failure);

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REINSTALL  "Reinstall libguestfs0 there, or restore the whole VM"
+#include "base/note.h"
+
+#define REINSTALL  "Reinstall libguestfs there, or restore the whole VM"
 #define CHECK_QEMU "Check QEMU and the free memory there, and try again"
 #define LIBRARY    "Reinstall that library's package, and try again"
 
@@ -16,7 +18,7 @@ static const struct {
 } causes[] = {
     {NULL, REINSTALL}, /* no line has matched */
     {"*Kernel panic*", "Install another kernel there, or restore the whole VM"},
-    {"supermin: *", "It needs a kernel in /boot, and 400 MiB in /var/tmp"},
+    {"supermin: *", "Check for a kernel in /boot, and 400 MiB in /var/tmp"},
     {"qemu*: *", CHECK_QEMU},
     {"kvm: *", CHECK_QEMU},
     {"*error while loading shared libraries*", LIBRARY},
@@ -28,15 +30,14 @@ static void end_line(struct files_console *console)
 {
     console->line[console->size] = '\0';
     console->size = 0;
-    if (strstr(console->line, "warning: ") != NULL)
+    if (strstr(console->line, "warning: ") != NULL || strstr(console->line, " waiting ") != NULL)
         return;
 
     for (size_t rank = console->rank + 1; rank < sizeof(causes) / sizeof(causes[0]); rank++) {
         if (fnmatch(causes[rank].pattern, console->line, 0) != 0)
             continue;
         console->rank = rank;
-        (void)snprintf(console->cause, sizeof(console->cause), "%.*s", FILES_CAUSE_MAX - 1,
-                       console->line);
+        ppn_note_copy(console->cause, sizeof(console->cause), console->line);
     }
 }
 

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum qcow2_verdict {
+enum qcow2_verdict : uint64_t {
     QCOW2_SOUND,
     QCOW2_UNDECIDED, /* the file changes too fast, or memory is short */
     QCOW2_BAD_HEADER,

@@ -55,7 +55,7 @@ static const char *text_of(struct reader *reader, const char *key, size_t max)
 static bool is_address(const char *text)
 {
     size_t local = strspn(text, LETTERS ".!#$%&'*+-/=?^_`{|}~");
-    if (local == 0 || text[local] != '@')
+    if (local == 0 || strchr(text, '@') != text + local)
         return false;
     const char *domain = text + local + 1;
     return domain[0] != '\0' && domain[strspn(domain, LETTERS ".-")] == '\0';

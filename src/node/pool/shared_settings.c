@@ -197,7 +197,8 @@ void node_shared_note_legacy(struct node_shared *shared, const struct ppn_node_i
                              bool legacy)
 {
     struct ppn_node_id *slot = NULL;
-    for (struct ppn_node_id *at = shared->legacy; at < shared->legacy + LEGACY_MEMBERS_MAX; at++) {
+    for (size_t i = 0; i < LEGACY_MEMBERS_MAX; i++) {
+        struct ppn_node_id *at = &shared->legacy[i];
         if (ppn_node_id_equal(at, member) || (slot == NULL && ppn_node_id_is_zero(at)))
             slot = at;
     }

@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "image/check/qcow2_check.h"
+
 enum { VM_CHECK_PROTOCOL = 1, VM_CHECK_FD_DISK = 3, VM_CHECK_FD_KEPT = 4 };
 
 struct vm_check_request {
@@ -15,7 +17,7 @@ struct vm_check_request {
 };
 
 struct vm_check_answer {
-    uint64_t verdict; /* an enum qcow2_verdict */
+    enum qcow2_verdict verdict;
     uint64_t offset;
     uint64_t lost_bytes;
 };

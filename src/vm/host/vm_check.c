@@ -211,7 +211,7 @@ static bool snapshots_changing(const struct vm_script *script)
 static void evaluate_tables(struct vm_script *script)
 {
     const struct vm_check_run *run = script->data;
-    const char *text = qcow2_verdict_text((enum qcow2_verdict)run->verdict);
+    const char *text = qcow2_verdict_text(run->verdict);
     char cause[PPN_FAILURE_TEXT_MAX];
 
     if (run->inode != disk_inode(script)) {
@@ -337,7 +337,7 @@ static void require_sound(struct vm_script *script)
         script, PPN_ADVISED(PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
                             "the VM's disk cannot be repaired, because %s. Start the VM from its "
                             "replica, or restore a backup as a new VM; see {next}",
-                            qcow2_verdict_text((enum qcow2_verdict)run->verdict)));
+                            qcow2_verdict_text(run->verdict)));
 }
 
 void vm_salvage_metadata(struct vm_script *script)

@@ -48,8 +48,11 @@ void vm_check_inner(struct vm_script *script);
 void vm_salvage_metadata(struct vm_script *script);
 void vm_salvage_inner(struct vm_script *script);
 
+enum qcow2_verdict : uint64_t;
+
 struct vm_check_run {
     uint64_t inode;
-    uint64_t verdict, offset; /* as in struct qcow2_finding */
+    enum qcow2_verdict verdict;
+    uint64_t offset; /* as in struct qcow2_finding */
     uint64_t lost_bytes;
 };

@@ -13,7 +13,7 @@ static char folder[] = "/tmp/ppn-appliance.XXXXXX", from[OS_PATH_MAX];
 
 static bool holds(const char *script)
 {
-    return system(script) == 0; /* NOLINT(cert-env33-c,bugprone-command-processor) */
+    return system(script) == 0; /* NOLINT(cert-env33-c) */
 }
 
 /* A host whose /lib is a link. The library's file name does not begin with its soname. */
@@ -92,12 +92,14 @@ Test(console, the_error_has_the_cause_and_a_next_step)
         {WARNING "mdadm" MISSING "\r\nguestfsd\r\nguestfsd" MISSING "\r\nRebooting.\r\n",
          "guestfsd" MISSING ". Reinstall that library"},
         {"/bin/bash" MISSING "\r\n" PANIC "\r\n", "/bin/bash" MISSING ". Reinstall that library"},
+        {"supermin: waiting another 1024000000 ns for /dev/sdb\r\n" PANIC, PANIC ". Install"},
+        {"qemu: \033[2J\xc3", "qemu: ?[2J?. Check QEMU"},
         {WARNING PANIC "\r\n", PANIC ". Install another kernel"},
         {WARNING "qemu-system-x86_64: cannot set up guest memory\nqemu: second",
          "qemu-system-x86_64: cannot set up guest memory. Check QEMU"},
         {"supermin: failed to find a suitable kernel.", /* without the end of its line */
-         "supermin: failed to find a suitable kernel. It needs a kernel"},
-        {WARNING, "it failed. Reinstall libguestfs0"}};
+         "supermin: failed to find a suitable kernel. Check for a kernel"},
+        {WARNING, "it failed. Reinstall libguestfs"}};
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct files_console console = {};
