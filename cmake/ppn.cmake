@@ -10,7 +10,7 @@ else()
 endif()
 if(CMAKE_C_COMPILER_VERSION VERSION_LESS oldest_compiler)
     message(FATAL_ERROR "${CMAKE_C_COMPILER} is version ${CMAKE_C_COMPILER_VERSION}, but PPN needs ${oldest_compiler}. "
-        "\"tools/toolchain check\" says how to get it. Then run cmake again with --fresh.")
+        "docs/internals/HACKING.md says how to get it. Then run cmake again with --fresh.")
 endif()
 
 set(CMAKE_C_STANDARD 23)

@@ -76,7 +76,7 @@ make_base() { # sets $base
     local kind=boot wanted offered='' packages log old making using
     wanted="systemd-sysv dbus iputils-ping systemd-resolved openssh-server"
     if [ -n "${bare-}" ]; then
-        kind=bare offered="$(section build) $(section package) $(section run) mtools dosfstools pkg-config" # 0.2.0's too
+        kind=bare offered="$(section build) $(section package) $(section run) mtools dosfstools pkg-config gcc cmake" # 0.2.0's too
         [ -z "${also_offered-}" ] || kind=offering offered+=" $also_offered"
     else
         wanted+=" network-manager docker.io ufw firewalld connman dhcpcd polkitd"
@@ -201,7 +201,7 @@ restart_machine() { # NAME: as a person does it; then the container ends with 13
     [ $status = 133 ] || fail "$1 ended with status $status"
     power "$1"
 }
-ended() { ! kill -0 "$1"; }
+ended() { ! job_runs "$1"; }
 unplug() { # NAME: the power fails, every process ends at once
     local pid
     pid=$(init "$1") && kill -KILL "$pid"

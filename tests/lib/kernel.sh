@@ -126,12 +126,16 @@ check_no_crash() { # NAME
         fail "a crash on $1"
 }
 # Ends a machine by "reboot", "poweroff" or a power "cut". It stays off until power_on.
+start_time() { sed -E 's/.*\) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20; } # PID
+process_has_ended() { [[ -z $2 || $(start_time "$1") != "$2" ]]; } # PID START-TIME, because a pid is used again
+
 power_off() { # NAME HOW
-    local pid
+    local pid started
     check_no_crash "$1"
     pid=$(<"$work/$1.pid")
+    started=$(start_time "$pid")
     if [ "$2" = cut ]; then kill -KILL "$pid"; else on "$1" systemctl "$2"; fi
-    deadline $step_max_s tail -f --pid="$pid" /dev/null || fail "$1 does not shut down"
+    within $step_max_s process_has_ended "$pid" "$started" || fail "$1 does not shut down"
     on "$1" -O exit 2>/dev/null
     rm -f "$work/$1.pid"
 }

@@ -107,5 +107,5 @@ machine_enter() {
         umount -l /mnt
         hostname machine
         cd /
-        exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"' - "$1" "$packages" "${@:2}"
+        exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"' - "$1" "$packages" "${@:2}"
 }

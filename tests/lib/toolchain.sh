@@ -15,6 +15,5 @@ fetch_toolchain() { # ARCHITECTURE
 # The same as "tools/toolchain install" on that machine, but without a download.
 give_toolchain() { # ROOT-FOLDER
     fetch_toolchain amd64
-    cp -a "$toolchain" "$1/opt/ppn-toolchain" && chroot "$1" sh -c 'ln -s /opt/ppn-toolchain/bin/* /usr/local/bin' ||
-        fail "cannot copy the toolchain"
+    cp -a "$toolchain" "$1/opt/ppn-toolchain" || fail "cannot copy the toolchain"
 }
