@@ -17,12 +17,13 @@ QUESTIONS = ["status", "nodes", "ps", "show web", "why n2", "trash", "publish", 
              "admins", "policy", "invites", "joins", "rights n2", "explain tiny --memory 64M --allow-emulation",
              "snapshots web", "copies --node n3", "what-if n2", "backups", "alerts", "encryption", "tasks",
              "history --limit 500", "people", "vpn", "https", "sealing", "usb", "notes web", "keyboard web",
-             "up --list", "upgrade"]
+             "up --list", "upgrade", "df", "vlans n1", "recovery-points shop", "selftest --last", "time-zone"]
 # 0.4.0 and 0.5.0 list these abbreviations as options. unit_cli checks that they keep their meaning.
 ABBREVIATIONS = "--a --cpu --h --i --l --la --m --no-l --no-la --no-t --r --re --res --s --t".split()
 # These come and go with the state of the pool. Only their names in the source are compared.
 PASSING = re.compile(r"alarms|warnings|problem|.*problems|conditions|clock_lead_ms|percent|"
-                     r"reason|(reason_|problem_)?advice|state_detail|mtu|.*_ago|round_trip.*|loss.*")
+                     r"reason|(reason_|problem_)?advice|state_detail|mtu|.*_ago|round_trip.*|loss.*|"
+                     r"(.*_)?note(_advice)?")
 
 
 def run(program, *arguments):

@@ -71,6 +71,11 @@ remember_interface() {
     for n in 1 2; do interface "$release/source" "$release/bin" >"$work/interface.$n" || fail "interface.py"; done
     LC_ALL=C comm -12 "$work"/interface.{1,2} >"$work/interface"
 }
+# Leaves out what the release's manual does not teach, such as deprecated fields and the older names of options.
+forget_untaught_interface() { # [ITEM TO KEEP...]
+    python3 "$root/tests/lib/upgrade/taught.py" "$release/source" <"$work/interface" >"$work/taught" || fail "taught.py"
+    printf '%s\n' "$@" | LC_ALL=C sort -u - "$work/taught" | grep . >"$work/interface"
+}
 gone_from_interface() {
     interface "$root" "$PPN_BIN" >>"$work/interface.today"
     LC_ALL=C sort -u "$work/interface.today" | LC_ALL=C comm -23 "$work/interface" -

@@ -18,20 +18,26 @@
 # shellcheck source=tests/lib/feed.sh
 . "$root/tests/lib/feed.sh"
 need_release "$from"
+backups=n1:$work/backups
 
-old() { must_succeed patiently old_ppn n1 "$@" </dev/null; } # ARGUMENT...
+old() { must_succeed patiently on n1 deadline 600 "$release/bin/ppn" "$@" </dev/null; } # ARGUMENT...
 common_inventory() { # NODE
     stored "$1" vms 'name id node state ipv4 ipv6 copy_node sync sync_state app' ps
     stored "$1" nodes 'name id address state rights' nodes
     stored "$1" entries 'kind effective' log
     stored "$1" people 'name id vms' people
-    stored "$1" backups 'name id' backups
-    stored "$1" schedule 'every at keep next_unix_ms' backups
+    stored "$1" backups 'name id' backups --from "$backups"
+    stored "$1" schedule 'every at keep next_unix_ms' backups --from "$backups"
     stored "$1" feed 'url key sequence release' upgrade
     query "$1" time-zone
-    query "$1" folders | sed -E 's/(Size: .*|-)$//' # the app measures the sizes only now and then
-    query "$1" logins files
 }
+# The app's guest needs seconds for these answers, which are the same on every node.
+app_inventory() {
+    query n1 folders | sed -E 's/(Size: .*|-)$//' && # the app measures the sizes only now and then
+        query n1 logins files
+}
+save_app_inventory() { app_inventory >"$work/app-inventory"; }
+app_is_unchanged() { app_inventory 2>&1 | diff "$work/app-inventory" -; }
 save_inventory() { inventory n1 >"$work/inventory" 2>"$work/said" && [ ! -s "$work/said" ] && unchanged n2 && unchanged n3; }
 # The schedule backs up a new VM at once.
 has_backup() { query n1 backups --json | jq -e --arg name "$1" 'any(.backups[]; .name == $name)'; } # VM
@@ -51,7 +57,8 @@ folders_must_work() {
 pool_must_work() { # NUMBER: of the place where books stores a new marker
     local node
     for node in n1 n2 n3; do within 120 unchanged $node || fail "$node lost something: $(unchanged $node)"; done
-    [ "$(guests)" = "$pids" ] || fail "a guest has restarted"
+    within 120 app_is_unchanged || fail "the app lost something: $(app_is_unchanged)"
+    [ "$(guests)" = "$guest_pids" ] || fail "a guest has restarted"
     folders_must_work
     old upgrade --check
     sector_writes n1 books "$1" "marker-$1"
@@ -77,7 +84,7 @@ create_pool() {
     zones=(Asia/Tokyo Asia/Dubai America/Sao_Paulo Pacific/Honolulu)
     old time-zone "${zones[$(date -u +%-H) / 6]}"
     serve_feed n9
-    touch "$site/older-clients"
+    [ "$from" != 0.4.0 ] || touch "$site/older-clients"
     new_release one 200
     feed_by a 5 | publish
     old upgrade --follow "$feed_url" --key "$site/a.pub"
@@ -88,7 +95,7 @@ create_books() { # [OPTION OF ppn run...], after sector_image
     PPN_BIN=$release/bin sync_run n2 books n3 "$@"
     sector_writes n1 books 0 backedup
     backed_up=$markers
-    old backup --to "n1:$work/backups" --system-disk --every day --at 02:00 --keep 7d,4w --prove-every never --yes
+    old backup --to "$backups" --system-disk --every day --at 02:00 --keep 7d,4w --prove-every never --yes
     sed -n 's/^  Password  *//p' <<<"$said" >"$work/password"
     backup_must_appear books
 }
@@ -112,8 +119,9 @@ create_folders() {
 remember_pool() { # NUMBER OF GUESTS
     in_step n1 books
     within 120 save_inventory || fail "no inventory: $(cat "$work/said"; unchanged n2; unchanged n3)"
-    pids=$(guests)
-    [ "$(wc -w <<<"$pids")" = "$1" ] || fail "there are not $1 guests"
+    within 120 save_app_inventory || fail "the app does not answer: $(app_inventory 2>&1)"
+    guest_pids=$(guests)
+    [ "$(wc -w <<<"$guest_pids")" = "$1" ] || fail "there are not $1 guests"
     pool_must_work 4
     remember_interface
 }
@@ -132,6 +140,8 @@ app_must_update() {
     must_succeed ppn_on n1 update files
     must_succeed ppn_on n1 up files
     folders_must_work
+    # The runners up to 0.6.0 wait for ever if a killed runner has left the guard of a lock behind.
+    old ssh files 'sudo rm -rf /run/ppn-app.*.[0-9]*'
     old up files
     folders_must_work
     within 120 vm_field_matches n1 files health '^ok$' || fail "the app is not healthy: $(query n1 show files)"
@@ -143,10 +153,10 @@ app_must_update() {
 
 backups_must_restore() {
     say "the backup of $from is restored, and so is one that builds on it"
-    old restore books --name first --node n1
+    old restore books --from "$backups" --name first --node n1
     sector_has n1 first "$backed_up"
-    old backup books
-    old restore books --name second --node n1
+    old backup books --to "$backups"
+    old restore books --from "$backups" --name second --node n1
     sector_reads n1 books
     sector_has n1 second "$markers"
 }
