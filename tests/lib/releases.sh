@@ -23,6 +23,16 @@ use_programs() { # FOLDER
     for program in ppn ppn-node ppn-probe-kvm ppn-relay; do ln -sfn "$(realpath "$1/$program")" "/run/ppn-lab/$LAB/bin/$program"; done
 }
 
+must_run_daemon() { [ "/proc/$(daemon_of "$1")/exe" -ef "$2/ppn-node" ] || fail "$1 does not run the daemon in $2"; } # NODE FOLDER
+# The node's guests keep running.
+upgrade_daemon() { # NODE
+    must_run_daemon "$1" "$release/bin"
+    lab stop "$1"
+    use_programs "$PPN_BIN"
+    lab start "$1" || fail "$1 does not start with the state of the earlier release"
+    must_run_daemon "$1" "$PPN_BIN"
+}
+
 old_ppn() { on "$1" "$release/bin/ppn" "${@:2}"; } # NODE ARGUMENT...
 quietly() { "$@" >"$work/said" 2>&1 || fail "$*: $(cat "$work/said")"; }
 

@@ -66,11 +66,7 @@ pool_must_work() { # NUMBER: of the place where books stores a new marker
 
 upgrade() { # NODE
     say "$1 is upgraded"
-    [ "/proc/$(daemon_of "$1")/exe" -ef "$release/bin/ppn-node" ] || fail "$1 does not run $from"
-    lab stop "$1"
-    use_programs "$PPN_BIN"
-    lab start "$1" || fail "$1 does not start with the state of $from"
-    [ "/proc/$(daemon_of "$1")/exe" -ef "$PPN_BIN/ppn-node" ] || fail "$1 still runs the old daemon"
+    upgrade_daemon "$1"
 }
 
 create_pool() {

@@ -3,11 +3,14 @@
 # The guest of one sector in owner/guest.s, after lab.sh. It costs as little as halting_image, but it reads and writes
 # its disk when asked, and obeys the power button.
 
+assemble_guest() { # FILE SOURCE [OPTION OF as...]: assembles a guest in tests/lib into a raw disk
+    as --32 "${@:3}" -o "$1.o" "$root/tests/lib/$2" || fail "as"
+    ld -m elf_i386 -e 0x7c00 -Ttext 0x7c00 --oformat binary -o "$1" "$1.o" || fail "ld"
+    truncate -s 1M "$1"
+}
 sector_image() { # NODE [OPTION OF as...]
     local file=/run/ppn-lab/$LAB/guest
-    as --32 "${@:2}" -o "$file.o" "$root/tests/lib/owner/guest.s" || fail "as"
-    ld -m elf_i386 -e 0x7c00 -Ttext 0x7c00 --oformat binary -o "$file.raw" "$file.o" || fail "ld"
-    truncate -s 1M "$file.raw"
+    assemble_guest "$file.raw" owner/guest.s "${@:2}"
     on "$1" ppn image add "$file.raw" --name guest >/dev/null 2>&1 || fail "image add"
 }
 # shellcheck disable=SC2034

@@ -7,6 +7,11 @@
 manifest() { printf '%s\n' format=1 version=0.4.0 "built=$1" "packages=$(($(date +%s) - 3 * 86400))"; } # BUILT
 make_release() { manifest "$2" | pack_release "$work" "$1" 3000; } # NAME BUILT: prints its hash
 # The stand-in for their slots runs in the namespace of the switch, so that it ends with the lab.
+serve_slots() {
+    : >"$work/slots"
+    ip netns exec "ppn-$LAB-switch" python3 "$root/tests/lib/slot_server.py" "$work/slots" "$lab_folder"/nodes/*/ppn-os &
+    disown
+}
 run_ppn_os() { # NODE...
     local node
     for node; do
@@ -15,9 +20,7 @@ run_ppn_os() { # NODE...
         { manifest 100 && printf 'sha256=%064d\n' 1; } >"$lab_folder/nodes/$node/ppn-os/release"
         lab stop "$node" && lab start "$node" || fail "$node does not restart"
     done
-    : >"$work/slots"
-    ip netns exec "ppn-$LAB-switch" python3 "$root/tests/lib/slot_server.py" "$work/slots" "$lab_folder"/nodes/*/ppn-os &
-    disown
+    serve_slots
 }
 asked() { cat "$work/slots"; }
 asker() { (cd "$lab_folder/nodes" && compgen -G '*/reboot/now' | cut -d / -f 1 | grep .); }

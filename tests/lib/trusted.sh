@@ -44,3 +44,15 @@ is_closed() { gives '.error.message | test("is sealed, and .*(owner.s device|own
 measurable_release() { # NAME BUILT
     { printf '%s\n' format=1 version=0.4.0 "built=$2" packages=86400 && measured_release "$1"; } | pack_release "$work" "$1" 8
 }
+# Reboots a machine that has asked for it. The release is on trial if it is the one that the machine was to try.
+reboot_into() { # NODE RELEASE
+    local folder=$lab_folder/nodes/$1
+    lab off "$1"
+    cp "$folder/ppn-os/release" "$work/running"
+    measure_boot "$1" "release=$2"
+    cp "$work/running" "$folder/ppn-os/release"
+    ! grep -q "$(digest "uki $2")" "$folder/ppn-os/once" || { cp "$folder/ppn-os/once" "$folder/ppn-os/release" && : >"$folder/ppn-os/trial"; }
+    rm "$folder/reboot/now" "$folder/ppn-os/once"
+    cat /proc/sys/kernel/random/uuid >"$folder/boot_id"
+    lab start "$1"
+}

@@ -30,3 +30,11 @@ start_ppn_usb() { # NODE...
     done
 }
 stop_ppn_usb() { end_jobs "${servers[@]}"; }
+
+# The addresses of the devices that QEMUs have open.
+opened() {
+    local pid
+    for pid in $(ip netns pids "ppn-$LAB-$1"); do readlink "/proc/$pid/fd/"*; done | sed -n 's,^/dev/bus/usb/001/0*,,p' | sort -n | xargs
+}
+has_open() { [ "$(opened "$1")" = "$2" ]; }
+holds() { within 20 has_open "$@" || fail "$1 has the devices \"$(opened "$1")\" open, not \"$2\""; } # NODE ADDRESSES

@@ -78,9 +78,7 @@ create_vault() {
 # n1 needs a cable.
 create_pc() {
     say "it creates a Windows VM on a VLAN with I/O limits, and puts a UEFI VM in the trash"
-    must_succeed as --32 -o "$work/burst.o" "$root/tests/lib/burst_guest.s"
-    must_succeed ld -m elf_i386 -e 0x7c00 -Ttext 0x7c00 --oformat binary -o "$work/burst.raw" "$work/burst.o"
-    truncate -s 1M "$work/burst.raw"
+    assemble_guest "$work/burst.raw" burst_guest.s
     old image add "$work/burst.raw" --name burst
     old vlans n1 --add 20
     old run burst --name pc --memory 32M --disk 16M --cpus 1 --allow-emulation --no-replica --windows --bios --prepare-virtio \
