@@ -55,9 +55,9 @@ listing_finds_loss() { reports backups-lost "$attacked" || { query n1 backups --
 create_damaged_folder() {
     local pack
     say "a restore meets damage in another destination"
-    damaged=n1:$work/damaged
+    damaged=n1:$work/worn
     old backup diary --to "$damaged" --system-disk --yes
-    for pack in "$work"/damaged/data/*/*; do
+    for pack in "$work"/worn/data/*/*; do
         dd if=/dev/zero of="$pack" bs=32 count=1 conv=notrunc,fsync status=none || fail "cannot damage $pack"
     done
     must_fail_with damage old_ppn n1 restore diary --from "$damaged" --name broken --stopped

@@ -90,6 +90,7 @@ create_pc() {
     old run burst --name spare --node n1 --memory 128M --disk 16M --allow-emulation --no-replica --uefi
     old backup spare --off
     old kill spare
+    within 60 vm_is n1 spare stopped || fail "spare does not stop"
     old rm spare --yes
 }
 
@@ -125,6 +126,7 @@ vault_must_move_live() { # NODE
 guests_must_recover() {
     say "the Windows VM restarts with its devices, its VLAN and its limits"
     old kill pc
+    within 60 vm_is n1 pc stopped || fail "pc does not stop"
     old start pc
     pc_must_be_limited
     must_have_hardware n1 pc "$pc_hardware"

@@ -11,9 +11,9 @@ settings_inventory() { # NODE
     stored "$1" ports 'vm port vm_port node' publish
     stored "$1" 'images[] | select(.name)' sha256 image ls
     stored "$1" nodes labels nodes
-    query "$1" invites --json | jq -ce '[.invites[].id]'
+    query "$1" invites --json | jq -ce '[.invites[].id] | select(length > 0)'
     query "$1" https --json | jq -ce '.root.sha256'
-    query "$1" vpn --json | jq -ce '[.on, .public_key, .endpoint]'
+    query "$1" vpn --json | jq -ce 'select(.public_key) | [.on, .public_key, .endpoint]'
     query "$1" notes web
     query "$1" keyboard pc
     query n1 selftest --last --json
