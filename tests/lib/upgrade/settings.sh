@@ -46,6 +46,7 @@ create_settings() {
     old https on
     old vpn on --endpoint vpn.example:51900
     query n1 history --limit 500 --json | jq -r '.history[].id' | sort >"$work/history"
+    [ -s "$work/history" ] || fail "the history is empty"
     within 180 was_told hook "$rewound_alert" || fail "no alert: $(inbox)"
 }
 
