@@ -683,7 +683,7 @@ static struct backup_machine evaluate_tester(const struct node_flows *flows,
     if (!fits || !gets_key(flows, &node->id, vm)) {
         struct ppn_failure before = *reasons;
         bool first = before.text[0] == '\0';
-        (void)ppn_fail(reasons, before.code, "%s%s%s cannot boot it: %s", before.text,
+        (void)ppn_fail(reasons, PPN_ERROR_NO_CANDIDATE, "%s%s%s cannot boot it: %s", before.text,
                        first ? "" : "; ", node->name, why.text);
         reasons->advice = first ? why.advice : before.advice;
         return (struct backup_machine){0};
