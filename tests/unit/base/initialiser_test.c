@@ -47,7 +47,7 @@ struct padded {
     return count_nonzero(&padded, sizeof(padded));
 }
 
-Test(initialiser, zero_clears_a_whole_union)
+Test(initialiser, zero_clears_all_of_a_union)
 {
     fill_stack();
     size_t count = nonzero_in_zero_union();
