@@ -5,7 +5,6 @@
 #include <archive_entry.h>
 #include <elf.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,10 +14,10 @@
 
 #include "os/os_file.h"
 
-enum { LIST_MAX_BYTES = 64 << 20, DYNAMIC_ENTRIES_MAX = 256 };
+enum { DYNAMIC_ENTRIES_MAX = 256 };
 
 struct input {
-    const char *from, *to, *lists;
+    const char *from, *to;
     FILE *excluded;        /* the links that supermin must not copy from the host */
     struct archive *links; /* their replacements */
     bool failed;           /* errno says why */
@@ -130,28 +129,37 @@ static bool replace_link(struct input *input, const char *link, const char *targ
     return fprintf(input->excluded, "-%s\n", link) > 0 && add_entry(input->links, path, target);
 }
 
-/* A list that cannot be read is skipped, because dpkg may be removing its package. */
-static bool check_package(void *context, const char *name)
+/* `list` has a line for each path, which begins with a space. */
+static void check_package(struct input *input, char *list)
 {
-    struct input *input = context;
-    char list[OS_PATH_MAX];
-    uint8_t *bytes;
-    size_t size;
-    if (fnmatch("*.list", name, 0) != 0 ||
-        os_path_join(list, sizeof(list), input->lists, name) != PPN_OK ||
-        os_file_read(list, LIST_MAX_BYTES, &bytes, &size, NULL) != PPN_OK)
-        return true;
-
-    struct package package = {(char *)bytes, (char *)bytes + size};
-    for (char *at = package.paths; (at = strchr(at, '\n')) != NULL;)
-        *at++ = '\0';
+    struct package package = {list, list + strlen(list)};
+    for (char *at = list; at < package.end; at += strlen(at) + 1) {
+        *strchrnul(at, '\n') = '\0';
+        if (*at == ' ')
+            *at++ = '\0';
+    }
     for (const char *path = package.paths; path < package.end && !input->failed;
          path += strlen(path) + 1) {
         const char *target = packaged_target(&package, path);
         input->failed = target != NULL && !replace_link(input, path, target);
     }
-    free(bytes);
-    return !input->failed;
+}
+
+static enum ppn_error check_packages(struct input *input, const char *command,
+                                     struct ppn_failure *failure)
+{
+    char *list = NULL;
+    size_t capacity = 0;
+    FILE *lists = popen(command, "re"); // NOLINT(cert-env33-c): the command is a constant
+    if (lists == NULL)
+        return os_fail(failure, "cannot run %s", command);
+
+    while (!input->failed && getdelim(&list, &capacity, '\t', lists) > 0)
+        check_package(input, list);
+    free(list);
+    if (pclose(lists) != 0 && !input->failed)
+        return ppn_fail(failure, PPN_ERROR_IO, "%s failed. Run dpkg --audit there", command);
+    return PPN_OK;
 }
 
 static bool keep_original(void *context, const char *name)
@@ -186,10 +194,10 @@ static bool close_outputs(struct input *input)
     return archive_write_free(input->links) == ARCHIVE_OK && closed;
 }
 
-enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *lists,
+enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *list_command,
                                        struct ppn_failure *failure)
 {
-    struct input input = {.from = from, .to = to, .lists = lists};
+    struct input input = {.from = from, .to = to};
     struct stat original;
     enum ppn_error error = os_directory_make_all(to, 0700, failure);
     if (error != PPN_OK)
@@ -199,7 +207,7 @@ enum ppn_error files_appliance_prepare(const char *from, const char *to, const c
     if (!input.failed)
         error = os_directory_each(from, keep_original, &input, failure);
     if (!input.failed && error == PPN_OK)
-        error = os_directory_each(lists, check_package, &input, failure);
+        error = check_packages(&input, list_command, failure);
     bool written = close_outputs(&input) && !input.failed;
     if (error != PPN_OK)
         return error;

@@ -9,7 +9,10 @@
 
 #include "base/error.h"
 
+/* Prints the paths of each package, and then a tab. */
+#define FILES_LIST_PACKAGES "/usr/bin/dpkg-query --show -f '${db-fsys:Files}\\t'"
+
 /* Creates the folder `to`, with the input of libguestfs in the folder `from` and the corrected
- * links. `lists` is the folder of dpkg's lists of files. */
-enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *lists,
+ * links. `list_command` is FILES_LIST_PACKAGES, except in tests. */
+enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *list_command,
                                        struct ppn_failure *failure);

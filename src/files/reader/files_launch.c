@@ -185,7 +185,7 @@ static void prepare_appliance(guestfs_h *g, const char *folder)
     (void)snprintf(cache, sizeof(cache), "%s/ppn-files-%u", caches, (unsigned)geteuid());
     free(caches);
     if (os_directory_make(cache, 0700, &failure) != PPN_OK ||
-        files_appliance_prepare(from, to, "/var/lib/dpkg/info", &failure) != PPN_OK)
+        files_appliance_prepare(from, to, FILES_LIST_PACKAGES, &failure) != PPN_OK)
         give_up("cannot build its appliance", failure.text);
     if (guestfs_set_cachedir(g, cache) != 0 || guestfs_set_path(g, folder) != 0)
         give_up("libguestfs", guestfs_last_error(g));

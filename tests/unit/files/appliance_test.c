@@ -27,8 +27,8 @@ static void make_host(void)
                     " && cp '" SAMPLE_LIBRARY "' lib/libsample-1.9.so"
                     " && ln -s libsample-1.0.so lib/libsample.so.1"
                     " && ln -s libsample.so.1 lib/libsample.so"
-                    " && printf \"$PWD/lib/libsample%s\\n\" .so.1.txt .so.1 -1.0.so >lists/a.list"
-                    " && echo $PWD/lib/libsample.so >lists/a-dev.list"));
+                    " && printf \" $PWD/lib/libsample%s\\n\" .so.1.txt .so.1 -1.0.so >lists/a.list"
+                    " && echo \" $PWD/lib/libsample.so\" >lists/a-dev.list"));
 }
 
 static void remove_host(void)
@@ -41,8 +41,9 @@ TestSuite(appliance, .init = make_host, .fini = remove_host);
 static void prepare(void)
 {
     struct ppn_failure failure;
-    cr_assert_eq(files_appliance_prepare(from, "to", "lists", &failure), PPN_OK, "%s",
-                 failure.text);
+    cr_assert_eq(files_appliance_prepare(
+                     from, "to", "for f in lists/*; do cat $f; printf '\\t'; done", &failure),
+                 PPN_OK, "%s", failure.text);
     cr_expect(holds("cmp from/packages to/packages"));
     cr_expect(holds("[ ! to -nt from ]"), "supermin would never use its cache");
 }
@@ -73,11 +74,11 @@ Test(appliance, so_does_a_link_into_another_folder)
     expect_packaged_link();
 }
 
-Test(appliance, missing_lists_are_named)
+Test(appliance, a_failed_listing_is_named)
 {
     struct ppn_failure failure;
-    cr_assert_neq(files_appliance_prepare(from, "to", "no-lists", &failure), PPN_OK);
-    cr_expect(strstr(failure.text, "no-lists") != NULL, "%s", failure.text);
+    cr_assert_neq(files_appliance_prepare(from, "to", "exit 3", &failure), PPN_OK);
+    cr_expect(strstr(failure.text, "exit 3") != NULL, "%s", failure.text);
 }
 
 #define WARNING "qemu-system-x86_64: warning: TCG doesn't support requested feature\n"
