@@ -12,9 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/os_child.h"
 #include "os/os_file.h"
 
-enum { DYNAMIC_ENTRIES_MAX = 256 };
+enum { LISTS_MAX_BYTES = 512 << 20, LISTING_TIMEOUT_S = 300, DYNAMIC_ENTRIES_MAX = 256 };
 
 struct input {
     const char *from, *to;
@@ -145,20 +146,20 @@ static void check_package(struct input *input, char *list)
     }
 }
 
-static enum ppn_error check_packages(struct input *input, const char *command,
+static enum ppn_error check_packages(struct input *input, const char *const *command,
                                      struct ppn_failure *failure)
 {
-    char *list = NULL;
-    size_t capacity = 0;
-    FILE *lists = popen(command, "re"); // NOLINT(cert-env33-c): the command is a constant
-    if (lists == NULL)
-        return os_fail(failure, "cannot run %s", command);
+    struct os_child_config config = {
+        .argv = command, .output_max = LISTS_MAX_BYTES, .timeout = ppn_seconds(LISTING_TIMEOUT_S)};
+    struct os_child_result result = {};
+    enum ppn_error error = os_child_run_sync(&config, &result, NULL);
+    bool listed = error == PPN_OK && os_child_ok(&result) && !result.truncated;
 
-    while (!input->failed && getdelim(&list, &capacity, '\t', lists) > 0)
-        check_package(input, list);
-    free(list);
-    if (pclose(lists) != 0 && !input->failed)
-        return ppn_fail(failure, PPN_ERROR_IO, "%s failed. Run dpkg --audit there", command);
+    for (char *rest = (char *)result.out.data; listed && rest != NULL && !input->failed;)
+        check_package(input, strsep(&rest, "\t"));
+    os_child_result_free(&result);
+    if (!listed)
+        return ppn_fail(failure, PPN_ERROR_IO, "%s failed. Run dpkg --audit there", command[0]);
     return PPN_OK;
 }
 
@@ -194,8 +195,8 @@ static bool close_outputs(struct input *input)
     return archive_write_free(input->links) == ARCHIVE_OK && closed;
 }
 
-enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *list_command,
-                                       struct ppn_failure *failure)
+enum ppn_error files_appliance_prepare(const char *from, const char *to,
+                                       const char *const *list_command, struct ppn_failure *failure)
 {
     struct input input = {.from = from, .to = to};
     struct stat original;

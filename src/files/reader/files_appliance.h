@@ -10,9 +10,11 @@
 #include "base/error.h"
 
 /* Prints the paths of each package, and then a tab. */
-#define FILES_LIST_PACKAGES "/usr/bin/dpkg-query --show -f '${db-fsys:Files}\\t'"
+#define FILES_LIST_PACKAGES                                                                        \
+    ((const char *[]){"dpkg-query", "--show", "-f", "${db-fsys:Files}\t", NULL})
 
 /* Creates the folder `to`, with the input of libguestfs in the folder `from` and the corrected
  * links. `list_command` is FILES_LIST_PACKAGES, except in tests. */
-enum ppn_error files_appliance_prepare(const char *from, const char *to, const char *list_command,
+enum ppn_error files_appliance_prepare(const char *from, const char *to,
+                                       const char *const *list_command,
                                        struct ppn_failure *failure);

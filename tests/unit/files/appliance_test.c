@@ -40,10 +40,11 @@ TestSuite(appliance, .init = make_host, .fini = remove_host);
 
 static void prepare(void)
 {
+    const char *command[] = {"sh", "-c", "for f in $0/lists/*; do cat $f; printf '\\t'; done",
+                             folder, NULL};
     struct ppn_failure failure;
-    cr_assert_eq(files_appliance_prepare(
-                     from, "to", "for f in lists/*; do cat $f; printf '\\t'; done", &failure),
-                 PPN_OK, "%s", failure.text);
+    cr_assert_eq(files_appliance_prepare(from, "to", command, &failure), PPN_OK, "%s",
+                 failure.text);
     cr_expect(holds("cmp from/packages to/packages"));
     cr_expect(holds("[ ! to -nt from ]"), "supermin would never use its cache");
 }
@@ -77,8 +78,9 @@ Test(appliance, so_does_a_link_into_another_folder)
 Test(appliance, a_failed_listing_is_named)
 {
     struct ppn_failure failure;
-    cr_assert_neq(files_appliance_prepare(from, "to", "exit 3", &failure), PPN_OK);
-    cr_expect(strstr(failure.text, "exit 3") != NULL, "%s", failure.text);
+    cr_assert_neq(files_appliance_prepare(from, "to", (const char *[]){"false", NULL}, &failure),
+                  PPN_OK);
+    cr_expect(strstr(failure.text, "false failed") != NULL, "%s", failure.text);
 }
 
 #define WARNING "qemu-system-x86_64: warning: TCG doesn't support requested feature\n"
