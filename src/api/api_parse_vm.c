@@ -216,6 +216,7 @@ static const struct api_field run_fields[] = {
     {API_NAME(struct api_run, spec.config.demand.node, "node")},
     {API_FIELD(struct api_run, spec.password_hash, "password_hash", TEXT, .flags = PPN_FIELD_EMPTY,
                .valid = api_password_hash_valid, .rule = API_PASSWORD_HASH_RULE)},
+    {API_BOOL(struct api_run, spec.allow_rented, "allow_rented")},
     {API_BOOL(struct api_run, fresh, "fresh")},
     {API_BOOL(struct api_run, wait_ready, "wait_ready")},
     API_FIELDS_END};
@@ -248,6 +249,8 @@ static void read_run(struct api_fields *fields, struct api_run *run)
     placed.disk_bytes = demand->disk_bytes > 0 ? demand->disk_bytes : disk_bytes_min;
     if (ppn_vm_config_settle(&spec->config, given, &cause) != PPN_OK || ppn_disks_place(&placed, &cause) != PPN_OK)
         api_fields_fail(fields, "%s", cause.text);
+    if (spec->allow_rented && !run->has_copy)
+        spec->config.protection.copy = PPN_REPLICA_ANY;
     if (fields->error == PPN_OK && spec->config.name[0] == '\0')
         default_name(spec);
 }

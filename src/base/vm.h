@@ -188,6 +188,7 @@ struct ppn_vm_spec {
     char ssh_keys[PPN_SSH_KEYS_MAX][PPN_SSH_KEY_TEXT_MAX + 1];
     uint32_t user_data_size;
     uint8_t *user_data; /* cloud-init user-data, or NULL; the owner of the spec owns it */
+    bool allow_rented;  /* the origin may choose a rented machine */
 };
 
 /* The numbers are sent and stored: a new state goes to the end, before UNKNOWN. */

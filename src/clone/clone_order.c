@@ -263,11 +263,11 @@ static void choose_closest(const struct placement_row *rows, size_t count,
  * If no other node fits, a node that seems less than one step short gets the request anyway, and
  * checks the exact number. */
 static bool may_have_capacity(const struct placement_row *rows, size_t count,
-                              struct ppn_node_id *node)
+                              const struct placement_request *request, struct ppn_node_id *node)
 {
     for (size_t i = 0; i < count; i++) {
         const struct placement_verdict *verdict = &rows[i].verdict;
-        if (verdict->reason == PLACEMENT_DISK &&
+        if (verdict->reason == PLACEMENT_DISK && !placement_lacks_consent(rows[i].node, request) &&
             verdict->disk_need_bytes - verdict->disk_free_bytes < UINT64_C(1) << 30) {
             *node = rows[i].node->id;
             return true;
@@ -336,6 +336,8 @@ enum ppn_error node_clone_choose_node(const struct node_flows *flows,
             load->disk_free_bytes +=
                 preference->reclaimable_bytes(preference->context, &nodes[i].id);
     }
+    if (rows != NULL && !order->allow_rented)
+        placement_require_consent(&request, nodes, count);
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     struct ppn_demand relaxed;
     if (rows != NULL && fitting == 0 && order->repo[0] != '\0' && request.demand->vlan != 0) {
@@ -345,7 +347,7 @@ enum ppn_error node_clone_choose_node(const struct node_flows *flows,
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     } else if (!choose(rows, fitting, preference, preferred, node) &&
-               (preference != NULL || !may_have_capacity(rows, count, node))) {
+               (preference != NULL || !may_have_capacity(rows, count, &request, node))) {
         if (preference != NULL)
             choose_closest(rows + fitting, count - fitting, preference, node);
         struct ppn_advice advice =
@@ -354,6 +356,34 @@ enum ppn_error node_clone_choose_node(const struct node_flows *flows,
                               count > fitting ? placement_way_out(&rows[fitting].verdict) : "");
     }
     free(rows);
+    free(nodes);
+    return error;
+}
+
+enum ppn_error node_clone_check_consent(const struct node_flows *flows,
+                                        const struct node_clone_order *order,
+                                        const struct ppn_node_id *node, struct ppn_failure *failure)
+{
+    struct placement_request request = {.demand = &order->manifest.config.demand,
+                                        .asker_rights = node_rights(flows->pool)};
+    enum ppn_error error = PPN_OK;
+    size_t count = 0;
+    if (order->allow_rented)
+        return PPN_OK;
+
+    struct placement_node *nodes =
+        node_placement_view(flows->pool, flows->peers, flows->keys, &count);
+    if (nodes == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+
+    placement_require_consent(&request, nodes, count);
+    for (size_t i = 0; i < count; i++)
+        if (ppn_node_id_equal(&nodes[i].id, node) && placement_lacks_consent(&nodes[i], &request))
+            error = ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(USE_RENTED),
+                                  "the clone would be created on %s, which is rented, so its "
+                                  "provider could read it. Move the original to one of your own "
+                                  "machines first, or use {next}",
+                                  nodes[i].name);
     free(nodes);
     return error;
 }

@@ -20,6 +20,7 @@ struct node_clone_order {
     enum ppn_isolation isolation;
     bool stopped;
     bool accept_damage;
+    bool allow_rented;    /* only for the choice of a machine, so the task does not store it */
     bool drops_lan;       /* the original is sealed, and its LAN interface could not be verified */
     bool drops_outbound;  /* the file has outbound rules, and the new VM gets none */
     bool claims_internet; /* the new VM is sealed, and only the file says that it has internet */
@@ -83,6 +84,12 @@ enum ppn_error node_clone_choose_node(const struct node_flows *flows,
                                       const struct node_clone_preference *preference,
                                       struct ppn_node_id *node,
                                       struct ppn_failure *failure) PPN_CHECK;
+/* A clone is created on `node`, its original's machine. Fails with REFUSED if that is rented, and
+ * placement would not choose it for a new VM. */
+enum ppn_error node_clone_check_consent(const struct node_flows *flows,
+                                        const struct node_clone_order *order,
+                                        const struct ppn_node_id *node,
+                                        struct ppn_failure *failure) PPN_CHECK;
 /* On the new VM's node: checks against the current load that the VM fits, and sets order->isolation. */
 enum ppn_error node_clone_fit(const struct node_flows *flows, const struct ppn_request_id *id,
                               struct node_clone_order *order,

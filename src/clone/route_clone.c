@@ -65,6 +65,7 @@ static void read_new_vm(struct api_fields *fields, struct arguments *arguments)
         api_fields_fail(fields, "field \"assignment\" is for members only; leave it out");
     json_decref(signature);
     api_field_bool(fields, "stopped", &arguments->order.stopped);
+    api_field_bool(fields, "allow_rented", &arguments->order.allow_rented);
     api_field_vm_change(fields, &arguments->change);
 }
 
@@ -235,6 +236,8 @@ static void on_name(void *context, const struct ppn_failure *failure)
     if (arguments->order.raw)
         (void)json_object_set_new(json_object_get(call->body, "disk"), "encrypted",
                                   json_boolean(config->demand.encrypted));
+    /* The choice is made, and an older machine would refuse the field. */
+    (void)json_object_del(call->body, "allow_rented");
     json_t *signature = node_clone_assignment_json(&first.assignment);
     if (json_object_set_new(call->body, "assignment", signature) == 0 &&
         json_object_set_new(signature, "node", json_string(node)) == 0)
@@ -338,6 +341,8 @@ static void prepare_clone(struct node_call *call)
     struct ppn_failure failure;
     arguments->node = call->vm.node;
     if (settle_config(call, NODE_CLONE, &failure) != PPN_OK ||
+        node_clone_check_consent(call->flows, &arguments->order, &call->vm.node, &failure) !=
+            PPN_OK ||
         (ppn_vm_changes_firewall(&arguments->change) &&
          node_check_features(call->flows->pool, &call->vm.node, PPN_FEATURE_FIREWALL, &failure) !=
              PPN_OK) ||

@@ -150,6 +150,28 @@ static void measure(const struct placement_node *node, const struct placement_re
     verdict->vcpus_free = vcpus_free > UINT32_MAX ? UINT32_MAX : (uint32_t)vcpus_free;
 }
 
+static bool asker_is_confined(const struct placement_request *request)
+{
+    return (request->asker_rights & (PPN_RIGHT_RENTED | PPN_RIGHT_OPERATE)) == PPN_RIGHT_RENTED;
+}
+
+/* An own machine counts in any state, because an outage must not send data to a provider. */
+void placement_require_consent(struct placement_request *request,
+                               const struct placement_node *nodes, size_t count)
+{
+    bool has_own = false;
+    for (size_t i = 0; i < count; i++)
+        has_own |= (nodes[i].rights & PPN_RIGHT_RENTED) == 0;
+
+    request->own_only = has_own && request->demand->node[0] == '\0' && !asker_is_confined(request);
+}
+
+bool placement_lacks_consent(const struct placement_node *node,
+                             const struct placement_request *request)
+{
+    return request->own_only && (node->rights & PPN_RIGHT_RENTED) != 0;
+}
+
 /* A rented machine gets no private or encrypted VMs, because its provider can read them. It also may
  * not start VMs on the owner's machines without the right `operate`, because an attacker could
  * control it. */
@@ -157,13 +179,11 @@ static enum placement_reason judge_rented(const struct placement_node *node,
                                           const struct placement_request *request)
 {
     bool rented = (node->rights & PPN_RIGHT_RENTED) != 0;
-    bool asker_rented = (request->asker_rights & PPN_RIGHT_RENTED) != 0 &&
-                        (request->asker_rights & PPN_RIGHT_OPERATE) == 0;
     const struct ppn_demand *demand = request->demand;
     if (rented && (demand->private_only || demand->lan || demand->encrypted ||
                    ppn_firewall_any(&demand->firewall)))
         return PLACEMENT_RENTED;
-    return asker_rented && !rented ? PLACEMENT_OWN : PLACEMENT_FITS;
+    return asker_is_confined(request) && !rented ? PLACEMENT_OWN : PLACEMENT_FITS;
 }
 
 /* Checks that the request allows this node, and that the VM would fit if the node were empty. */
@@ -332,6 +352,8 @@ enum placement_reason placement_fit(const struct placement_node *node,
         verdict->reason = judge_power(node->load, demand);
     if (verdict->reason == PLACEMENT_FITS)
         verdict->reason = judge_room(node, demand, verdict);
+    if (verdict->reason == PLACEMENT_FITS && placement_lacks_consent(node, request))
+        verdict->reason = PLACEMENT_NO_CONSENT;
     if (verdict->reason == PLACEMENT_FITS)
         verdict->class = class_of(node, request, verdict);
     return verdict->reason;

@@ -72,6 +72,7 @@ struct placement_request {
     const struct ppn_demand *demand;
     bool only_stores;            /* it asks for a replica, which any architecture can hold */
     uint32_t asker_rights;       /* of the member that asks */
+    bool own_only;               /* see placement_require_consent */
     ppn_feature_set features_required;  /* PPN_FEATURE_*: a node without one of them does not fit */
     ppn_feature_set features_preferred; /* a node without one of them ranks lower */
     /* The size of the VM's disk, if the demand has only the space that is still needed; else 0. */
@@ -87,7 +88,7 @@ struct placement_request {
 /* Why a node cannot take a VM, in the order in which the rules are checked. Up to DISK_TOTAL, only
  * a different request helps: the request excludes the node, or the node is too small. The remaining
  * reasons begin with those that are hardest to change. So the user sees the most important
- * reason. */
+ * reason. Only NO_CONSENT is checked out of order, last, so it means that consent would help. */
 #define PLACEMENT_REASONS(X)                                                                       \
     X(FITS)                                                                                        \
     X(NOT_NAMED)                                                                                   \
@@ -103,6 +104,7 @@ struct placement_request {
     X(UNKNOWN)                                                                                     \
     X(NO_HOST)                                                                                     \
     X(RENTED)                                                                                      \
+    X(NO_CONSENT)                                                                                  \
     X(OWN)                                                                                         \
     X(DISK_FAILED)                                                                                 \
     X(UNSEALED)                                                                                    \
@@ -179,6 +181,14 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
 /* What the request or the VM's devices need, and the node does not have. */
 ppn_feature_set placement_features_lacking(const struct ppn_profile *profile,
                                            const struct placement_request *request);
+
+/* Keeps a new VM off rented machines, because their providers can read it. Call it on the origin,
+ * with the whole pool, unless the request allows rented machines. It has no effect if the request
+ * names a machine, if the pool has only rented ones, or if the asker may use no others. */
+void placement_require_consent(struct placement_request *request,
+                               const struct placement_node *nodes, size_t count);
+bool placement_lacks_consent(const struct placement_node *node,
+                             const struct placement_request *request);
 
 /* Whether the node can connect a VM's card to its LAN. */
 bool placement_connects_lan(const struct ppn_profile *profile);

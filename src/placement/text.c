@@ -67,6 +67,8 @@ static struct ppn_advice advice_for(enum placement_reason reason, const char *no
         [PLACEMENT_CORDONED] = PPN_ACTION_UNCORDON};
     if (reason == PLACEMENT_KVM)
         return PPN_NEXT_OR(PPN_STEP(DOCTOR), PPN_STEP(ALLOW_EMULATION));
+    if (reason == PLACEMENT_NO_CONSENT)
+        return PPN_NEXT(USE_RENTED);
     if (reason == PLACEMENT_OVMF || reason == PLACEMENT_SWTPM)
         return PPN_NEXT(INSTALL, reason == PLACEMENT_OVMF ? "ovmf" : "swtpm", node);
     return (struct ppn_advice){.next = ppn_step(actions[reason], node, NULL)};
@@ -239,6 +241,10 @@ static void text_of_node(const struct placement_node *node, const struct placeme
                 ? "it never gets a key, so it runs only VMs that were created with --no-encrypt"
                 : "its provider could read the VM");
         return;
+    case PLACEMENT_NO_CONSENT:
+        ppn_advise(text, capacity, &advice,
+                   "it is rented, so its provider could read the VM; to accept that, use {next}");
+        return;
     case PLACEMENT_OWN:
         snprintf(text, capacity, "it does not run VMs for a rented machine");
         return;
@@ -408,7 +414,13 @@ struct ppn_advice placement_none_text(const struct placement_row *rows, size_t c
     }
     /* If the request names a node, the other nodes are not listed. */
     counts[PLACEMENT_NOT_NAMED] = 0;
-    if (count == 1)
+    /* The option comes first, because a long text is cut at its end. */
+    bool needs_consent = counts[PLACEMENT_NO_CONSENT] > 0;
+    counts[PLACEMENT_NO_CONSENT] = 0;
+    if (needs_consent)
+        ppn_advise(text, capacity, &PPN_NEXT(USE_RENTED),
+                   "only a rented machine can take it, with {next}");
+    else if (count == 1)
         snprintf(text, capacity, "no machine can take it");
     else
         snprintf(text, capacity, "none of %zu machines can take it", count);
@@ -423,6 +435,10 @@ struct ppn_advice placement_none_text(const struct placement_row *rows, size_t c
         *alike = 0;
         reasons++;
     }
+    if (needs_consent && advice.next.action == PPN_ACTION_NONE)
+        advice.next = PPN_STEP(USE_RENTED);
+    else if (needs_consent && advice.other.action == PPN_ACTION_NONE)
+        advice.other = PPN_STEP(USE_RENTED);
     if (reasons == 0 && request->demand->node[0] != '\0')
         ppn_advise(text, capacity, &advice, "no machine is named %s; see `{next}`",
                    request->demand->node);

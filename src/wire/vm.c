@@ -17,9 +17,9 @@ enum {
     ASSIGNMENT_SIZE = WIRE_SIZE_BIN32 + WIRE_SIZE_U32 + WIRE_SIZE_SIGNATURE,
     DEMAND_SIZE_MAX = 2 + WIRE_SIZE_NAME + WIRE_SIZE_BIN32 + 3 * WIRE_SIZE_UINT + WIRE_SIZE_U32 +
                       5 * WIRE_SIZE_BOOL + 2 + WIRE_SIZE_LABELS + WIRE_SIZE_NAME,
-    SPEC_SIZE_MAX = 2 + WIRE_SIZE_BIN16 + 2 * WIRE_SIZE_NAME + WIRE_DEMAND_MAX + 2 + PPN_USER_MAX +
+    SPEC_SIZE_MAX = 4 + WIRE_SIZE_BIN16 + 2 * WIRE_SIZE_NAME + WIRE_DEMAND_MAX + 2 + PPN_USER_MAX +
                     2 + PPN_PASSWORD_HASH_MAX + 1 + PPN_SSH_KEYS_MAX * (3 + PPN_SSH_KEY_TEXT_MAX) +
-                    5 + PPN_USER_DATA_MAX + 2 * WIRE_SIZE_BOOL + ASSIGNMENT_SIZE,
+                    5 + PPN_USER_DATA_MAX + 3 * WIRE_SIZE_BOOL + ASSIGNMENT_SIZE,
     LAN_MAC_SIZE = 2 + 6,
     /* In a list the tagged fields are one bin, because 0.2.0 counts the items. */
     VM_ITEMS = 1 + 26 + WIRE_VM_OWNERSHIP_ITEMS + 1,
@@ -102,7 +102,7 @@ static void assignment_fields(struct wire_codec *c, struct ppn_vm_assignment *as
 
 static void spec_fields(struct wire_codec *c, struct ppn_vm_spec *spec)
 {
-    wire_message(c, VM_MAJOR, 15);
+    wire_message(c, VM_MAJOR, 16);
     wire_bytes(c, spec->id.bytes, PPN_REQUEST_ID_SIZE);
     wire_name(c, spec->config.name, false);
     wire_name(c, spec->config.group, true);
@@ -119,6 +119,8 @@ static void spec_fields(struct wire_codec *c, struct ppn_vm_spec *spec)
     assignment_fields(c, &spec->ownership.assignment);
     if (wire_more(c))
         wire_tagged(c, &ppn_vm_config_fields, &spec->config, PPN_FIELD_IN_SPEC);
+    if (wire_more(c))
+        wire_bool(c, &spec->allow_rented);
     wire_end(c);
 }
 

@@ -150,6 +150,15 @@ static bool names_image(const struct ppn_field *field)
     return field->valid == ppn_image_name_valid;
 }
 
+/* An existing VM is never moved, so for it the consent concerns only the replica. */
+static void record_rented(struct reader *reader, const yaml_node_t *node)
+{
+    json_auto_t *any = json_string("any");
+
+    if (json_object_get(reader->vm->fields, "copy") == NULL)
+        set_field(reader, node, "copy", any);
+}
+
 /* Records the field that the current option has put into the request. */
 static void record_field(struct reader *reader, const yaml_node_t *node)
 {
@@ -160,7 +169,9 @@ static void record_field(struct reader *reader, const yaml_node_t *node)
     json_t *value = json_object_get(body, key);
     struct ppn_failure why;
 
-    if (field == NULL)
+    if (strcmp(key, "allow_rented") == 0)
+        record_rented(reader, node);
+    else if (field == NULL)
         (void)app_yaml_fail(&reader->yaml, node, "\"%s\" works only with ppn run", name);
     else if (strcmp(key, "network") == 0)
         set_field(reader, node, field->key, json_true());

@@ -22,6 +22,8 @@ static const struct cli_option options[] = {
     {"--accept-damage",
      "continue even if some data is unreadable and cannot be repaired; that data is left out",
      .key = "accept_damage", .json = "true"},
+    {"--allow-rented", "allow the new VM on a rented machine, where the provider can read it",
+     .key = "allow_rented", .json = "true"},
     {.include = cli_clone_options},
     CLI_DETACH_OPTIONS(&task),
     {0}};

@@ -409,6 +409,8 @@ static const struct cli_option options[] = {
     {"--node NODE", "run the VM only on NODE", CLI_FIELD("required_node")},
     {"--label K=V", "run the VM only on machines with this label (repeatable)",
      CLI_FIELD("labels")},
+    {"--allow-rented", "allow the new VM on a rented machine, where the provider can read it",
+     .key = "allow_rented", .json = "true"},
     {.include = cli_clone_options},
     {"--detach", "return as soon as the file has been sent", .flag = &import.task.detach},
     {"--dry-run", "show the plan and check that a machine can take the VM, without importing it",

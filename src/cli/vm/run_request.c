@@ -104,7 +104,11 @@ const struct cli_option run_request_options[] = {
      CLI_FIELD("labels")},
     {"--tag TAG", "add a tag, for selecting VMs in ppn ls and Ansible (repeatable)",
      CLI_TAGS("tags")},
-    {"--private", "keep the VM off rented machines, where the provider could read it",
+    {"--allow-rented",
+     "allow the VM and its replica on rented machines, where the provider can read them unless "
+     "they are encrypted",
+     .key = "allow_rented", .json = "true"},
+    {"--private", "never allow the VM or its replica on a rented machine, even in a move",
      CLI_FIELD("private")},
     {"--encrypt", "encrypt the VM's disk (default: the pool's setting; see ppn encryption)",
      ENCRYPTED, .json = "true"},
@@ -159,10 +163,6 @@ const struct cli_option run_request_options[] = {
     {"--replica-every TIME",
      "time between replica updates; see ppn help protect (older name: --copy-every)",
      .alias = "copy-every", CLI_COPY_FIELD("copy_every_s")},
-    {"--allow-rented",
-     "allow the replica on a rented machine, where the provider can read it unless the VM is "
-     "encrypted",
-     CLI_COPY_FIELD("copy"), .json = "\"any\""},
     {"--restart-elsewhere",
      "fail over automatically: start the VM from its replica if its machine fails",
      CLI_COPY_FIELD("restart_elsewhere"), .json = "true"},

@@ -13,7 +13,7 @@
     {"name", WEB_NAME, "--name", true}, {"domain", WEB_TEXT, "--domain", false},                   \
     {"node", WEB_NAME, "--node", false}, {"memory", WEB_TEXT, "--memory", false},                  \
     {"disk", WEB_TEXT, "--disk", false}, {"emulation", WEB_FLAG, "--allow-emulation", false},      \
-    {"dry_run", WEB_FLAG, "--dry-run", false}
+    {"allow_rented", WEB_FLAG, "--allow-rented", false}, {"dry_run", WEB_FLAG, "--dry-run", false}
 
 static const struct web_command commands[] = {
     {"catalog", LOOK, "image", .words = {"pull"}},
@@ -36,6 +36,7 @@ static const struct web_command commands[] = {
                 {"system_disk", WEB_TEXT, "--system-disk", false},
                 {"no_internet", WEB_FLAG, "--no-internet", false},
                 {"vlan", WEB_TEXT, "--vlan", false},
+                {"allow_rented", WEB_FLAG, "--allow-rented", false},
                 {"preview", WEB_FLAG, "--preview", false}}},
     /* Only the owner may do this, because with a URL of its choice a device could read from servers
      * that only this machine can reach. */

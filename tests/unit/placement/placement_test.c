@@ -32,7 +32,7 @@ static void spoil_machine(enum placement_reason reason)
         pool.nodes[0].load = NULL;
     if (reason == PLACEMENT_NO_HOST)
         pool.nodes[0].rights = PPN_RIGHT_OPERATE;
-    if (reason == PLACEMENT_RENTED)
+    if (reason == PLACEMENT_RENTED || reason == PLACEMENT_NO_CONSENT)
         pool.nodes[0].rights = PPN_RIGHTS_RENTED;
     if (reason == PLACEMENT_DISK_FAILED)
         load->disk_failed = true;
@@ -71,6 +71,7 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         (void)ppn_text_copy(demand->node, sizeof(demand->node), "other");
     if (reason == PLACEMENT_RENTED)
         demand->private_only = true;
+    request->own_only = reason == PLACEMENT_NO_CONSENT;
     if (reason == PLACEMENT_OWN)
         request->asker_rights = PPN_RIGHTS_RENTED;
     if (reason == PLACEMENT_ARCH)
@@ -233,6 +234,51 @@ Test(placement_rank, own_machines_come_before_rented_ones)
         placement_verdict_text(rows[1].node, &request, &rows[1].verdict, text, sizeof(text));
         cr_assert(strstr(text, "its provider could read") != NULL, "%s", text);
     }
+}
+
+static size_t fitting_without_consent(struct placement_request *request)
+{
+    placement_require_consent(request, pool.nodes, 2);
+    return placement_rank(pool.nodes, 2, request, rows);
+}
+
+Test(placement_rank, a_rented_machine_needs_consent)
+{
+    struct ppn_demand demand = demand_of(GIB, 1);
+    struct placement_request request = {.demand = &demand, .asker_rights = PPN_RIGHTS_OWN};
+    char text[PPN_REASON_MAX + 1];
+    pool.count = 0;
+    (void)pool_add(&pool, 8 * GIB, 4);
+    (void)pool_add(&pool, 8 * GIB, 4);
+    pool.nodes[1].rights = PPN_RIGHTS_RENTED;
+    cr_assert_eq(fitting_without_consent(&request), 1);
+
+    for (enum placement_state state = PLACEMENT_STATE_SUSPECT; state <= PLACEMENT_STATE_LEFT;
+         state++) {
+        pool.nodes[0].state = state;
+        cr_assert_eq(fitting_without_consent(&request), 0);
+        struct ppn_advice advice = placement_none_text(rows, 2, &request, text, sizeof(text));
+        cr_assert(strstr(text, "--allow-rented; n1: ") != NULL, "%s", text);
+        cr_assert(advice.next.action == PPN_ACTION_USE_RENTED ||
+                  advice.other.action == PPN_ACTION_USE_RENTED);
+    }
+
+    demand.private_only = true; /* the option would not help */
+    cr_assert_eq(fitting_without_consent(&request), 0);
+    (void)placement_none_text(rows, 2, &request, text, sizeof(text));
+    cr_assert_null(strstr(text, "--allow-rented"), "%s", text);
+    demand.private_only = false;
+
+    request.asker_rights = PPN_RIGHTS_RENTED | PPN_RIGHT_OPERATE;
+    cr_assert_eq(fitting_without_consent(&request), 0);
+    request.asker_rights = PPN_RIGHTS_RENTED;
+    cr_assert_eq(fitting_without_consent(&request), 1, "it may use no other machine");
+    request.asker_rights = PPN_RIGHTS_OWN;
+    strcpy(demand.node, "n2");
+    cr_assert_eq(fitting_without_consent(&request), 1, "it is named");
+    demand.node[0] = '\0';
+    pool.nodes[0].rights = PPN_RIGHTS_RENTED;
+    cr_assert_eq(fitting_without_consent(&request), 1, "the pool has no other machine");
 }
 
 Test(placement_fit, a_named_node_may_run_on_battery_with_its_lid_closed)

@@ -136,7 +136,7 @@ void sample_spec(struct ppn_vm_spec *spec, bool maximal)
     if (maximal)
         fill_name(spec->config.demand.node, PPN_NAME_MAX, 'n');
     fill_name(spec->config.user, maximal ? PPN_USER_MAX : 4, 'u');
-    spec->config.no_network = maximal;
+    spec->config.no_network = spec->allow_rented = maximal;
     spec->ssh_key_count = maximal ? PPN_SSH_KEYS_MAX : 1;
     for (uint32_t i = 0; i < spec->ssh_key_count; i++)
         fill_name(spec->ssh_keys[i], maximal ? PPN_SSH_KEY_TEXT_MAX : 40, 's');

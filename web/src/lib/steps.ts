@@ -261,6 +261,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
 
   "allow-emulation": field("To run it anyway, select “Allow emulation”."),
   "use-thin": field("To reserve less space, select “Thin disk”."),
+  "use-rented": field("To use a rented machine, select “Allow rented machines”. For a new VM, it is under “More options”."),
   "choose-node": field("You can choose the machine under “More options”."),
   "give-password": field("Fill in the “Backup password” field."),
   "give-ca": field("Fill in the “Server certificate” field."),

@@ -107,6 +107,8 @@ static struct ranking rank(const struct node_spawn_origin *origin, const struct 
     ranking.nodes = node_placement_view(origin->pool, origin->peers, origin->keys, &ranking.count);
     if (ranking.nodes == NULL)
         return ranking;
+    if (!spec->allow_rented)
+        placement_require_consent(&ranking.request, ranking.nodes, ranking.count);
     for (size_t i = 0; i < ranking.count; i++) {
         struct placement_node *node = &ranking.nodes[i];
         if (origin->hooks.is_relayed(origin->hooks.context, &node->id))

@@ -19,6 +19,7 @@ import { usePool } from "../../store/live.ts";
 import { useSession } from "../../store/session.ts";
 import { Button, Checkbox, Field, FormDialog, Note, Progress, Select, TextField, toast } from "../../ui/index.ts";
 import { checkUploadSpace, type Ovf } from "../shared/AddImage.tsx";
+import { AllowRented } from "../shared/AllowRented.tsx";
 import { BlockInternet } from "../shared/FirewallFields.tsx";
 import { useForm, useLifetime } from "../shared/hooks.ts";
 import { LanFields } from "../shared/LanFields.tsx";
@@ -101,6 +102,7 @@ function Settings({ fields: { form, set, bind }, isOva }: { fields: Fields; isOv
       <BlockInternet checked={form.noInternet} onChange={set("noInternet")} />
       {!form.noInternet && <LanFields value={form.lan} onChange={set("lan")} />}
       <ThinDisk checked={form.thin} onChange={set("thin")} />
+      <AllowRented what="the server’s disks" checked={form.allowRented} onChange={set("allowRented")} />
       {!machines.some(hasKvm) && (
         <Checkbox
           label="Allow emulation"

@@ -74,7 +74,13 @@ export const diskFiles = (plan: Plan | undefined): string[] => (plan ? disksOf(p
  * request has the CPUs and memory from the form, or else the smallest that a VM can have.
  */
 export function importDemand(plan: Plan | undefined, fileBytes: number, form: ImportForm): object {
-  const shared = { image: "imported", thin: form.thin || undefined, allow_emulation: form.emulation || undefined, ...networkOf(form) };
+  const shared = {
+    image: "imported",
+    thin: form.thin || undefined,
+    allow_emulation: form.emulation || undefined,
+    allow_rented: form.allowRented || undefined,
+    ...networkOf(form),
+  };
   if (!plan) {
     const size = { vcpus: Number(form.cpus) || 1, memory_bytes: (memoryMib(form) || MEMORY_MIN_MIB) * MIB };
     return { ...shared, ...size, disk_bytes: Math.max(fileBytes, MIB) };

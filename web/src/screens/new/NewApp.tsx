@@ -22,6 +22,7 @@ import {
   toast,
 } from "../../ui/index.ts";
 import type { Step } from "../shared/AddImage.tsx";
+import { AllowRented } from "../shared/AllowRented.tsx";
 import { FOLDERS_RECIPE } from "../shared/apps.ts";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks.ts";
 import { freeName, isName, nameAdvice } from "../shared/names.ts";
@@ -137,6 +138,7 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
           />
         )}
       </div>
+      {!vm && <AllowRented what="the app’s data" checked={form.allowRented} onChange={set("allowRented")} />}
     </Card>
   );
 }

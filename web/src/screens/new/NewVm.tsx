@@ -10,6 +10,7 @@ import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Button, Card, Checkbox, Choices, Empty, ErrorNote, Loading, Note, Page, Progress, Select, TextField } from "../../ui/index.ts";
 import { AddImage, type Ovf, type Step } from "../shared/AddImage.tsx";
+import { AllowRented } from "../shared/AllowRented.tsx";
 import { FOLDERS_RECIPE } from "../shared/apps.ts";
 import { DataDiskFields } from "../shared/DataDiskFields.tsx";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks.ts";
@@ -168,7 +169,13 @@ function More({ fields, cloud, kvm }: { fields: Fields; cloud: boolean; kvm: boo
         <TuningFields value={form.tuning} onInput={set("tuning")} />
         <ThinDisk checked={form.thin} onChange={set("thin")} />
         <Checkbox label="Keep a replica on a second machine" checked={form.replica} onChange={set("replica")} />
-        <Checkbox label="Keep it off rented machines" checked={form.private} onChange={set("private")} />
+        {!form.private && <AllowRented what="the VM and its replica" checked={form.allowRented} onChange={set("allowRented")} />}
+        <Checkbox
+          label="Keep it off rented machines"
+          hint="It then cannot be moved to one later."
+          checked={form.private}
+          onChange={set("private")}
+        />
         <FirewallFields value={form.firewall} onChange={set("firewall")} />
         {!isRestricted(form.firewall) && <LanFields value={form.lan} onChange={set("lan")} />}
         {kvm && <Emulation fields={fields} />}

@@ -22,6 +22,7 @@ export interface VmForm {
   tags: string;
   replica: boolean;
   private: boolean;
+  allowRented: boolean;
   thin: boolean;
   tuning: TypedTuning;
   /** If undefined, the pool's default applies. */
@@ -48,6 +49,7 @@ export const DEFAULT_VM_FORM: VmForm = {
   tags: "",
   replica: true,
   private: false,
+  allowRented: false,
   thin: false,
   tuning: typedTuning({}),
   encrypted: undefined,
@@ -80,6 +82,7 @@ export function demand(values: VmForm, iso: boolean): object {
     tags: values.tags.trim() ? readTags(values.tags) : undefined,
     copy: values.replica ? undefined : "off",
     private: values.private || undefined,
+    allow_rented: (values.allowRented && !values.private) || undefined,
     thin: values.thin || undefined,
     ...tuningChanges({}, values.tuning),
     encrypted: values.sealed || values.encrypted,

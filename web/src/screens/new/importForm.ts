@@ -17,6 +17,7 @@ export const DEFAULT_IMPORT_FORM = {
   lan: typedLan({}),
   thin: false,
   emulation: false,
+  allowRented: false,
   start: true,
 };
 
@@ -40,7 +41,15 @@ export function optionsOf(form: ImportForm, isOva: boolean): string {
   const memory = form.memory && `${memoryMib(form)}M`;
   const flags = { from_ovf: isOva && form.fromOvf, lan, no_lan: !lan, no_internet, windows, thin, emulation, stopped: !form.start };
 
-  return Object.entries({ ...flags, cpus, memory, mac, vlan: vlan || "", system_disk: form.systemDisk })
+  return Object.entries({
+    ...flags,
+    cpus,
+    memory,
+    mac,
+    vlan: vlan || "",
+    system_disk: form.systemDisk,
+    ...(form.allowRented && { allow_rented: true }),
+  })
     .map(([key, value]) => `&${key}=${encodeURIComponent(value)}`)
     .join("");
 }
@@ -61,6 +70,7 @@ export function formOf({ name, query }: Pick<ImportJob, "name" | "query">): Impo
     lan: { lan: flag("lan"), mac: text("mac"), vlan: text("vlan") },
     thin: flag("thin"),
     emulation: flag("emulation"),
+    allowRented: flag("allow_rented"),
     start: !flag("stopped"),
   };
 }

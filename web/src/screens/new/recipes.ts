@@ -25,6 +25,7 @@ export interface AppForm {
   domain: string;
   node: string;
   emulation: boolean;
+  allowRented: boolean;
   /** In GiB. If empty, the recipe's default applies. */
   memory: string;
   disk: string;
@@ -38,6 +39,7 @@ export const DEFAULT_APP_FORM: AppForm = {
   domain: "",
   node: "",
   emulation: false,
+  allowRented: false,
   memory: "",
   disk: "",
   settings: {},
@@ -61,6 +63,7 @@ export function upCommand(recipe: Recipe, form: AppForm): [name: string, fields:
     domain,
     node: form.node,
     emulation: form.emulation,
+    ...(form.allowRented && { allow_rented: true }),
     memory: size(form.memory),
     disk: size(form.disk),
   };

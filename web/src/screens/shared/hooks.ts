@@ -2,6 +2,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { followTask, request } from "../../api/client.ts";
 import type { Answer, Machine, Task } from "../../api/schema.ts";
 import { go } from "../../lib/route.ts";
+import { isRented } from "../../lib/states.ts";
 import { pool } from "../../store/live.ts";
 import { Once } from "./once.ts";
 
@@ -65,5 +66,10 @@ export function useTask() {
 
 /** Returns the options for selecting a machine. The empty value lets PPN choose. */
 export function machineOptions(machines: readonly Machine[], automatic: string): [string, string][] {
-  return [["", automatic], ...machines.filter(({ state }) => state !== "left").map(({ name }): [string, string] => [name, name])];
+  return [
+    ["", automatic],
+    ...machines
+      .filter(({ state }) => state !== "left")
+      .map((machine): [string, string] => [machine.name, isRented(machine) ? `${machine.name} (rented)` : machine.name]),
+  ];
 }

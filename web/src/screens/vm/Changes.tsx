@@ -2,9 +2,10 @@ import { useState } from "preact/hooks";
 import { path, request } from "../../api/client.ts";
 import type { Vm } from "../../api/schema.ts";
 import { go } from "../../lib/route.ts";
-import { hasReplica } from "../../lib/states.ts";
+import { hasReplica, isRented } from "../../lib/states.ts";
 import { usePool } from "../../store/live.ts";
 import { Checkbox, FormDialog, Note, Select, TaskProgress, TextField, toast } from "../../ui/index.ts";
+import { AllowRented } from "../shared/AllowRented.tsx";
 import { DataDiskFields } from "../shared/DataDiskFields.tsx";
 import { firewallChanges, isRestricted, typedFirewall } from "../shared/firewall.ts";
 import { BlockInternet } from "../shared/FirewallFields.tsx";
@@ -94,14 +95,20 @@ function useCloneNetwork(vm: Vm) {
 }
 
 export function Clone({ vm, onClose }: VmDialog) {
-  const { form, set, bind } = useForm({ name: freeName(`${vm.name}-clone`, usePool().vms), snapshot: "", start: true });
+  const { form, set, bind } = useForm({ name: freeName(`${vm.name}-clone`, usePool().vms), snapshot: "", start: true, allowRented: false });
+  const onRented = usePool().machines.some((machine) => machine.id === vm.node_id && isRented(machine));
   const snapshots = useSnapshots(vm).data?.snapshots ?? [];
   const { task, run, leadTo } = useTask();
   const loss = useAcceptLoss();
   const network = useCloneNetwork(vm);
   const thin = useThin(vm);
   const clone = async () => {
-    const body = { name: checkedName(form.name), snapshot: form.snapshot || undefined, stopped: !form.start };
+    const body = {
+      name: checkedName(form.name),
+      snapshot: form.snapshot || undefined,
+      stopped: !form.start,
+      allow_rented: form.allowRented || undefined,
+    };
     await loss.attempt((consent) => run(path`/v1/vms/${vm.id}/clone`, { ...body, ...thin.change, ...network.change, ...consent }));
     leadTo("vms", form.name.trim());
   };
@@ -121,6 +128,7 @@ export function Clone({ vm, onClose }: VmDialog) {
           onChange={set("snapshot")}
         />
       )}
+      {onRented && <AllowRented what="the clone" checked={form.allowRented} onChange={set("allowRented")} />}
       {network.fields}
       <Checkbox
         label="Start the new VM"
