@@ -2195,6 +2195,7 @@ paths:
                 snapshot: { type: string, description: The snapshot to clone. Defaults to the VM's current state }
                 accept_damage: { type: boolean, description: Continue without unreadable data that cannot be repaired }
                 stopped: { type: boolean }
+                allow_rented: { type: boolean, description: "Required if the original is on a rented machine, unless the pool has only rented machines" }
                 assignment: { type: object, additionalProperties: true, description: A signature added by the node that receives the request. Clients should omit it }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -2259,6 +2260,7 @@ paths:
                     encrypted: { type: boolean }
                 name: { type: string, description: Defaults to the name in the manifest }
                 stopped: { type: boolean }
+                allow_rented: { type: boolean, description: Allow PPN to choose a rented machine for the VM }
                 dry_run: { type: boolean, description: 'Only validate the request, and return "node"' }
                 assignment: { type: object, additionalProperties: true, description: A signature added by the node that receives the request. Clients should omit it }
       responses:
@@ -3750,7 +3752,8 @@ paths:
               type: object
               required: [channel]
               properties:
-                private: { type: boolean, description: Share the channel only with nodes that have `operate` and are not rented }
+                private: { type: boolean, description: "Share the channel only with nodes that have `operate` and are not rented. Mail with a password is always private, unless you set `allow_rented`" }
+                allow_rented: { type: boolean, description: "Give the mail password to all nodes, including rented ones" }
                 channel:
                   type: object
                   required: [type, url]
@@ -5181,6 +5184,7 @@ components:
         lan: { type: boolean, description: Add a second network interface on the node's LAN }
         mac: { type: string, description: "The MAC address of that interface, which implies `lan`. The request fails with `conflict` if the address is in use" }
         vlan: { $ref: '#/components/schemas/Vlan' }
+        allow_rented: { type: boolean, description: "Allow PPN to choose a rented machine. Otherwise it does so only if `node` names one, or the pool has no others. It also makes `any` the default of `copy`" }
         wait_ready: { type: boolean, description: "Wait for the first boot to finish. The request fails if, in the meantime, the VM reports a `problem`, stops or is removed, or its node is lost" }
     Tags:
       type: array

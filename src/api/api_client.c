@@ -14,6 +14,7 @@
 #include "api/api_remote.h"
 #include "base/advice_json.h"
 #include "base/assert.h"
+#include "base/host.h"
 #include "base/step.h"
 #include "ppn_version.h"
 
@@ -280,8 +281,10 @@ static struct curl_slist *remote_headers(const struct api_client *client)
 static enum ppn_error check_url(const struct api_client *client, struct api_client_failure *failure)
 {
     *failure = (struct api_client_failure){0};
-    if (!client->remote || client->origin[0] != '\0')
+    if (!client->remote)
         return PPN_OK;
+    if (client->origin[0] != '\0')
+        return ppn_host_check_stored(client->origin, &failure->failure);
 
     return ppn_fail(&failure->failure, PPN_ERROR_INVALID,
                     "--socket or PPN_SOCKET is not a valid URL for a pool. Use http://pool.ppn or "

@@ -419,6 +419,19 @@ static enum ppn_error choose_view(const struct node_call *call, struct restic_lo
     return PPN_OK;
 }
 
+/* The host of a destination that already has backups may come from an older release. */
+static enum ppn_error check_host(const struct node_call *call, struct ppn_failure *failure)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct restic_location *location = &arguments->repo.location;
+    struct restic_repository known;
+    bool is_new = arguments->create && node_repository_find_readable(call->flows->backups,
+                                                                     location->text, &known,
+                                                                     failure) != PPN_OK;
+    sodium_memzero(&known, sizeof(known));
+    return restic_location_check_host(location, is_new, failure);
+}
+
 static void run_add(const struct node_call *call)
 {
     struct arguments *arguments = call->arguments;
@@ -431,6 +444,7 @@ static void run_add(const struct node_call *call)
     if (restic_location_parse(arguments->text, call->flows->pool->name, &repo->location,
                               &failure) != PPN_OK ||
         choose_view(call, &repo->location, &failure) != PPN_OK ||
+        check_host(call, &failure) != PPN_OK ||
         (runs_here(call, repo, NULL) &&
          node_repository_add(call->flows->backups, repo, arguments->create, on_changed,
                              call->request, &failure) != PPN_OK))

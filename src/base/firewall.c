@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/host.h"
+
 #define IPV4(a, b, c, d) ((uint32_t)(a) << 24 | (b) << 16 | (c) << 8 | (d))
 
 enum { ADDRESS_BITS = 32 };
@@ -110,6 +112,17 @@ static enum ppn_error check_range(struct ppn_outbound_rule rule, struct ppn_fail
     return PPN_OK;
 }
 
+static enum ppn_error refuse_address(const char *text, size_t size, struct ppn_failure *failure)
+{
+    char rule[PPN_OUTBOUND_RULE_TEXT] = "";
+
+    if (size > 0 && size < sizeof(rule))
+        memcpy(rule, text, size);
+    return ppn_host_check(rule, failure) != PPN_OK
+               ? PPN_ERROR_INVALID
+               : ppn_fail(failure, PPN_ERROR_INVALID, "%s", ppn_outbound_syntax);
+}
+
 enum ppn_error ppn_outbound_parse(const char *text, size_t size, struct ppn_outbound_rule *rule,
                                   struct ppn_failure *failure)
 {
@@ -118,7 +131,7 @@ enum ppn_error ppn_outbound_parse(const char *text, size_t size, struct ppn_outb
 
     *rule = (struct ppn_outbound_rule){.bits = ADDRESS_BITS};
     if (!take_address(&cursor, &address))
-        return ppn_fail(failure, PPN_ERROR_INVALID, "%s", ppn_outbound_syntax);
+        return refuse_address(text, size, failure);
     if (take_char(&cursor, '/') && !take_number(&cursor, ADDRESS_BITS, &bits))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the prefix length after '/' must be a number from 0 to 32");

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "base/host.h"
 #include "input/text.h"
 
 static bool read_number(struct ppn_slice digits, uint32_t max, uint32_t *number)
@@ -74,7 +75,7 @@ enum ppn_error input_address(const char *text, char host[static INPUT_HOST_MAX +
     return PPN_OK;
 }
 
-/* getaddrinfo also accepts fewer than four numbers, and octal ones. */
+/* getaddrinfo also accepts fewer than four numbers, and leading zeros. */
 static bool may_resolve(const char *host)
 {
     unsigned dots = 0;
@@ -100,10 +101,10 @@ enum ppn_error input_address_plausible(const char *host, struct ppn_failure *fai
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "'%.80s' is not an IPv6 address; with a port, write [ADDR]:PORT", host);
     }
-    if (!input_only(input_string(host), INPUT_DIGITS ".") || inet_pton(AF_INET, host, &bytes) == 1)
+    struct ppn_failure cause;
+    if (ppn_host_check(host, &cause) == PPN_OK)
         return PPN_OK;
-    return ppn_fail(
-        failure, may_resolve(host) ? PPN_ERROR_CONFLICT : PPN_ERROR_INVALID,
-        "'%.80s' is not an IPv4 address; write four numbers from 0 to 255, without leading zeros",
-        host);
+
+    bool works = may_resolve(host) && ppn_host_check_stored(host, NULL) == PPN_OK;
+    return ppn_fail(failure, works ? PPN_ERROR_CONFLICT : PPN_ERROR_INVALID, "%s", cause.text);
 }

@@ -19,6 +19,6 @@ enum ppn_error input_address(const char *text, char host[static INPUT_HOST_MAX +
                              struct ppn_failure *failure) PPN_CHECK;
 
 /* Checks a host that input_address returned. Fails with INVALID if the host resembles an IP address
- * but is not one, so that no lookup can find it. Fails with CONFLICT if the system reads it
- * differently from how people do ("010" is 8). */
+ * but PPN never connects to it. Fails with CONFLICT if it is unusual but works, as 10.1 and
+ * 10.0.0.001 do (base/host.h). */
 enum ppn_error input_address_plausible(const char *host, struct ppn_failure *failure) PPN_CHECK;

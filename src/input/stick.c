@@ -101,7 +101,7 @@ static enum ppn_error check_ip(char *value, struct ppn_failure *failure)
 {
     return address_bits(input_string(value)) != 0
                ? PPN_OK
-               : REFUSE("give one address, like 192.168.1.1 or 2001:db8::1");
+               : REFUSE("give one address, like 192.168.1.1 or 2001:db8::1, without leading zeros");
 }
 
 static enum ppn_error check_serial(char *value, struct ppn_failure *failure)

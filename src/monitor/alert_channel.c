@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/host.h"
 #include "base/log.h"
 #include "monitor/core/message.h"
 #include "node/pool/pool.h"
@@ -285,6 +286,7 @@ struct node_channel *node_channel_open(const struct node_senders *senders,
         node_channel_close(channel, false);
         return NULL;
     }
+    (void)ppn_host_check_stored(channel->channel.url, &channel->unusable);
     channel->senders = senders;
     channel->revision = entry->revision;
     channel->for_all = entry->audience == NODE_SHARED_ALL;

@@ -22,6 +22,7 @@ struct node_channel {
     bool for_all;
     json_t *setting;
     struct alert_channel channel;
+    struct ppn_failure unusable; /* why ppn-alert refuses the host, if it does */
     struct os_child *child, *test;
     node_channel_tested_fn *tested;
     void *test_context;

@@ -6,6 +6,7 @@
 
 #include "host/os_release.h"
 #include "monitor/health.h"
+#include "monitor/mail_passwords.h"
 #include "node/pool/flows.h"
 #include "os/os_clock.h"
 #include "problem/core/conditions.h"
@@ -179,14 +180,29 @@ struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char 
     return NULL;
 }
 
-const struct node_channel *node_alerts_failed(const struct node_alerts *alerts, uint32_t *count)
+struct node_alerts_summary node_alerts_summary(const struct node_alerts *alerts)
 {
-    *count = alerts->channel_count;
+    const struct node_pool *pool = alerts->flows->pool;
+    struct node_alerts_summary summary = {.channels = alerts->channel_count};
+    bool has_login = false, has_shared = false;
+
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
-        if (alerts->channels[i]->notifier.ledger.attempt.error[0] != '\0')
-            return alerts->channels[i];
+        const struct node_channel *channel = alerts->channels[i];
+        const struct alert_attempt *last = &channel->notifier.ledger.attempt;
+        bool unusable = channel->unusable.code != PPN_OK;
+        has_login |= alert_channel_has_login(&channel->channel);
+        has_shared |= channel->for_all;
+        if (summary.exposed == NULL && channel->channel.exposed)
+            summary.exposed = channel->name;
+        if (summary.failed.error != NULL || (!unusable && last->error[0] == '\0'))
+            continue;
+
+        summary.failed.node = unusable ? pool->name : last->by;
+        summary.failed.channel = channel->name;
+        summary.failed.error = unusable ? channel->unusable.text : last->error;
     }
-    return NULL;
+    summary.office_only = has_login && !has_shared && node_pool_has_rented(pool);
+    return summary;
 }
 
 const struct node_health *node_alerts_health(const struct node_alerts *alerts)

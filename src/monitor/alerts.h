@@ -34,9 +34,19 @@ struct alert_condition *node_alerts_conditions(const struct node_alerts *alerts,
  * the caller returns to the loop. */
 struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char *name);
 
-/* Returns the first channel whose last attempt failed, or NULL. Sets *count to the number of
- * channels in the pool. */
-const struct node_channel *node_alerts_failed(const struct node_alerts *alerts, uint32_t *count);
+/* The texts are valid until the caller returns to the loop. */
+struct node_alerts_summary {
+    uint32_t channels; /* includes those withheld from this node */
+    struct {
+        const char *node, *channel, *error; /* the first channel that does not work, or NULL */
+    } failed;
+    const char *exposed; /* the first channel whose password a rented machine had, or NULL */
+    /* A rented machine could report an outage of the office, but has no channel to do it, because
+     * it does not get a mail password. */
+    bool office_only;
+};
+
+struct node_alerts_summary node_alerts_summary(const struct node_alerts *alerts);
 
 const struct node_health *node_alerts_health(const struct node_alerts *alerts);
 

@@ -109,20 +109,44 @@ static bool find(const struct node_call *call, char setting[static SETTING_TEXT]
     return true;
 }
 
+struct addition {
+    bool private, allow_rented, has_login;
+};
+
 static void read_add(struct api_fields *fields, void *arguments)
 {
+    struct addition *addition = arguments;
     struct ppn_failure failure;
     struct alert_channel channel;
     json_t *object = api_field_take(fields, "channel");
-    api_field_bool(fields, "private", arguments);
+    api_field_bool(fields, "private", &addition->private);
+    api_field_bool(fields, "allow_rented", &addition->allow_rented);
+    if (addition->private && addition->allow_rented)
+        api_fields_fail(fields, "a private channel cannot be allowed on rented machines");
     if (alert_channel_read(object, true, &channel, &failure) != PPN_OK)
         api_fields_fail(fields, "%s", failure.text);
+    else
+        addition->has_login = alert_channel_has_login(&channel);
     json_decref(object);
+}
+
+/* `"private": false` is no consent, because older clients send it by default. */
+static void store(const struct node_call *call, const char *setting)
+{
+    const struct addition *addition = call->arguments;
+    bool private = addition->private || (addition->has_login && !addition->allow_rented);
+    json_auto_t *value = json_copy(json_object_get(call->body, "channel"));
+
+    if (value == NULL || (addition->has_login && addition->allow_rented &&
+                          json_object_set_new(value, ALERT_ALLOW_RENTED, json_true()) != 0))
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    else
+        node_serve_set_shared(call->flows->shared, call->request, setting, value,
+                              private ? NODE_SHARED_PRIVATE : NODE_SHARED_ALL);
 }
 
 static void add(const struct node_call *call)
 {
-    const bool *private = call->arguments;
     char setting[SETTING_TEXT];
     bool exists = false;
     uint32_t count = 0;
@@ -138,13 +162,11 @@ static void add(const struct node_call *call)
                         "a pool can have at most %d channels; remove one first",
                         NODE_ALERT_CHANNELS_MAX);
     else
-        node_serve_set_shared(call->flows->shared, call->request, setting,
-                              json_object_get(call->body, "channel"),
-                              *private ? NODE_SHARED_PRIVATE : NODE_SHARED_ALL);
+        store(call, setting);
 }
 
 const struct node_action node_action_alert_add = {
-    .no_vm = true, .arguments_size = sizeof(bool), .read = read_add, .run = add};
+    .no_vm = true, .arguments_size = sizeof(struct addition), .read = read_add, .run = add};
 
 static bool find_existing(const struct node_call *call, char setting[static SETTING_TEXT])
 {

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/host.h"
 
 static const uint8_t mapped_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
@@ -158,6 +159,10 @@ static void resolve_work(void *context)
 {
     struct resolve *resolve = context;
     struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_family = AF_UNSPEC}, *list = NULL;
+    resolve->error = ppn_host_check_stored(resolve->host, NULL);
+    if (resolve->error != PPN_OK)
+        return;
+
     int result = getaddrinfo(resolve->host, NULL, &hints, &list);
     if (result != 0) {
         resolve->error = result == EAI_AGAIN ? PPN_ERROR_TIMEOUT : PPN_ERROR_NOT_FOUND;

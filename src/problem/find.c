@@ -114,17 +114,18 @@ static void read_feed(const struct node_flows *flows, struct problem_pool *facts
 static void read_settings(const struct node_flows *flows, struct problem_pool *facts)
 {
     const struct ppn_node_id *old = node_shared_legacy_member(flows->shared, NULL);
-    const struct node_channel *failed = node_alerts_failed(flows->alerts, &facts->channels);
+    struct node_alerts_summary alerts = node_alerts_summary(flows->alerts);
     facts->settings.count = node_shared_count(flows->shared);
     facts->settings.limit = NODE_SHARED_ORDINARY_MAX;
     facts->settings.old_limit = WIRE_SHARED_LEGACY_NAMES_MAX;
     if (old != NULL)
         facts->settings.old_node = node_problem_subject(flows->pool, old);
-    if (failed != NULL) {
-        facts->failed_alert.node = failed->notifier.ledger.attempt.by;
-        facts->failed_alert.channel = failed->name;
-        facts->failed_alert.error = failed->notifier.ledger.attempt.error;
-    }
+    facts->channels = alerts.channels;
+    facts->failed_alert.node = alerts.failed.node;
+    facts->failed_alert.channel = alerts.failed.channel;
+    facts->failed_alert.error = alerts.failed.error;
+    facts->exposed_channel = alerts.exposed;
+    facts->alerts_office_only = alerts.office_only;
 }
 
 static void evaluate_what_if(const struct node_flows *flows, struct problem_list *list)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/host.h"
 #include "fuzz.h"
 #include "input/address.h"
 #include "input/certificate.h"
@@ -51,6 +52,8 @@ static void read_value(struct ppn_slice value)
     if (input_address(text, host, &port, NULL) == PPN_OK &&
         input_address_plausible(host, NULL) == PPN_OK)
         PPN_ASSERT(host[0] != '-' && strstr(text, host) != NULL);
+    if (ppn_host_check_stored(text, NULL) != PPN_OK)
+        PPN_ASSERT(ppn_host_check(text, NULL) != PPN_OK);
     if (input_new_name(text, NULL) == PPN_OK)
         PPN_ASSERT(input_known_name(text, name) && strcmp(name, text) == 0);
     else if (input_known_name(text, name))

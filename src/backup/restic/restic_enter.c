@@ -217,6 +217,8 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
     if (restic_location_is_view(&repo->location) && !only_reads(job))
         return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, RESTIC_VIEW_READ_ONLY,
                         repo->location.text);
+    if (restic_location_check_host(&repo->location, false, &job->failure) != PPN_OK)
+        return job->failure.code;
     /* Without keys, restic would look for credentials elsewhere, such as a cloud metadata service. */
     if (repo->location.kind == RESTIC_S3 &&
         (repo->s3_key_id[0] == '\0' || repo->s3_secret[0] == '\0'))

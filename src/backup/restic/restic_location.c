@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/host.h"
 #include "input/text.h"
 
 #define ALPHANUMERIC INPUT_LETTERS INPUT_DIGITS
@@ -383,6 +384,15 @@ enum ppn_error restic_location_check_new(const char *typed, const struct restic_
                     "slashes before a path from the root. For the folder put ./ before %.*s",
                     digits, path, location->user, location->host, digits, path,
                     *rest != '\0' ? rest : "PATH", digits, path);
+}
+
+enum ppn_error restic_location_check_host(const struct restic_location *location, bool is_new,
+                                          struct ppn_failure *failure)
+{
+    if (location->kind == RESTIC_FOLDER)
+        return PPN_OK;
+    return is_new ? ppn_host_check(location->host, failure)
+                  : ppn_host_check_stored(location->host, failure);
 }
 
 bool restic_location_seems_absolute(const char *typed, const struct restic_location *location)

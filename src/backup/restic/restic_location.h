@@ -63,6 +63,10 @@ bool restic_as_of_text(int64_t unix_ms, char text[static RESTIC_AS_OF_TEXT]);
  * means something other than what was parsed. The failure then shows how to write each meaning. */
 enum ppn_error restic_location_check_new(const char *typed, const struct restic_location *location,
                                          struct ppn_failure *failure) PPN_CHECK;
+/* Applies base/host.h. Parsing does not, so that a stored destination can still be listed and
+ * removed. */
+enum ppn_error restic_location_check_host(const struct restic_location *location, bool is_new,
+                                          struct ppn_failure *failure);
 /* Whether `typed` is a URL whose path is relative to the home folder, although it seems
  * absolute. */
 bool restic_location_seems_absolute(const char *typed, const struct restic_location *location);

@@ -111,7 +111,11 @@ static json_t *alerts_json(const struct node_flows *flows, json_t *secrets)
         const char *name = entry.name + strlen(NODE_ALERTS_PREFIX);
         (void)json_array_append_new(alerts, json_pack("{ss sb}", "name", name, "private",
                                                       entry.audience == NODE_SHARED_PRIVATE));
-        (void)ppn_json_put(secrets, name, json_deep_copy(entry.value));
+        json_t *channel = json_deep_copy(entry.value);
+        /* Consent for rented machines is never restored, because a backup could be forged. */
+        (void)json_object_del(channel, ALERT_ALLOW_RENTED);
+        (void)json_object_del(channel, ALERT_EXPOSED);
+        (void)ppn_json_put(secrets, name, channel);
     }
     return alerts;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "admission/releases.h"
+#include "base/host.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "input/text.h"
@@ -99,7 +100,8 @@ int cli_release_feed_follow(struct cli *cli, const char *url, struct cli_keys ke
         return CLI_FAILED;
     input_text(file != NULL ? ppn_slice(file, size) : input_string(keys.paths[0]), &writer);
     free(file);
-    if (feed_setting_read(url, ppn_written(&writer), &key, &failure) != PPN_OK)
+    if (ppn_host_check(url, &failure) != PPN_OK ||
+        feed_setting_read(url, ppn_written(&writer), &key, &failure) != PPN_OK)
         return cli_usage(cli, "%s", failure.text);
     keys.paths[0] = keys.paths[--keys.count];
     struct admission_entry entry = {.kind = ADMISSION_RIGHTS,

@@ -12,6 +12,7 @@
 #include "admission/explain.h"
 #include "base/endpoint.h"
 #include "base/features.h"
+#include "base/host.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/name.h"
@@ -109,7 +110,8 @@ bool cli_device_endpoint_valid(const char *endpoint)
     size_t size = strspn(host, ipv6 ? "0123456789abcdefABCDEF:." : name);
     uint32_t port;
     return size > 0 && size <= UINT8_MAX && strncmp(host + size, end, strlen(end)) == 0 &&
-           cli_parse_count(host + size + strlen(end), 1, UINT16_MAX, &port);
+           cli_parse_count(host + size + strlen(end), 1, UINT16_MAX, &port) &&
+           ppn_host_check(endpoint, NULL) == PPN_OK;
 }
 
 /* The node must know people, and must see the VMs of all machines to tell which are hers. */
@@ -173,8 +175,11 @@ static bool find_vpn(struct cli *cli, const char *host, struct place *place)
     return place->vpn;
 }
 
-static int refuse_endpoint(struct cli *cli)
+static int refuse_endpoint(struct cli *cli, const char *endpoint)
 {
+    struct ppn_failure failure;
+    if (ppn_host_check(endpoint, &failure) != PPN_OK)
+        return cli_usage(cli, "the endpoint %s", failure.text);
     return cli_usage(cli, "the endpoint is not a host name or address; use --endpoint HOST[:PORT]");
 }
 
@@ -210,7 +215,7 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
     bool trustable = asked->may == ADMISSION_MAY_OWNER && has_authority(cli);
     if (asked->via == NULL && !trustable && find_vpn(cli, asked->endpoint, place)) {
         if (!cli_device_endpoint_valid(place->endpoint))
-            return refuse_endpoint(cli);
+            return refuse_endpoint(cli, place->endpoint);
         return asked->person != NULL ? find_person(cli, asked->person, NULL, place) : CLI_OK;
     }
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
@@ -245,7 +250,7 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
                        node == NULL ? "none of your machines has a" : "that machine has no");
         code = CLI_REFUSED;
     } else if (!cli_device_endpoint_valid(place->endpoint)) {
-        code = refuse_endpoint(cli);
+        code = refuse_endpoint(cli, place->endpoint);
     } else if (asked->person != NULL) {
         code = find_person(cli, asked->person, node, place);
     }

@@ -222,7 +222,11 @@ static int register_repository(struct cli *cli, const struct cli_repository *rep
     json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", repo->create,
                              "system_disk", repo->system_disk);
     bool created = false;
+    struct ppn_failure failure;
     int code = !known && repo->create ? check_new(cli, repo, location) : CLI_OK;
+    if (code == CLI_OK &&
+        restic_location_check_host(location, !known && repo->create, &failure) != PPN_OK)
+        code = cli_usage(cli, "%s", failure.text);
     if (code == CLI_OK)
         code = add_files(repo, body);
     if (code == CLI_OK && (!known || repo->new_keys))

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/host.h"
 #include "base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
@@ -105,7 +106,13 @@ int cli_http_open(const struct cli *cli, const char *url, struct cli_http *http)
     struct ppn_slice text = input_string(url);
     bool ours = input_begins(text, "http://") || input_begins(text, "https://");
     char *encoded = NULL;
+    struct ppn_failure failure;
     *http = (struct cli_http){0};
+    if (ppn_host_check_stored(url, &failure) != PPN_OK) { /* it may be a release feed's URL */
+        (void)cli_http_fail(cli, "%s", failure.text);
+        return CLI_USAGE;
+    }
+
     CURLU *parts = ours ? parse(url) : NULL;
     (void)curl_url_get(parts, CURLUPART_URL, &encoded, 0);
     curl_url_cleanup(parts);

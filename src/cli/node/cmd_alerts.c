@@ -11,7 +11,7 @@ enum { TARGET_MAX = 512, TEST_S = 60 };
 
 static struct {
     const char *name, *silent, *ca, *secret, *token, *server, *user, *from, *on;
-    bool private_only, tls;
+    bool private_only, allow_rented, tls;
 } given;
 
 /* ---- the list ---- */
@@ -170,15 +170,19 @@ static void print_recipients(const json_t *pool, bool private)
         (void)fputs(
             "Only this machine stores the channel, so no alert is sent if this machine fails.\n",
             stderr);
+    if (private && first != NULL)
+        (void)fputs("Rented machines do not get this channel, so they cannot report an outage of "
+                    "the whole office through it.\n",
+                    stderr);
     if (private)
         return;
     (void)fprintf(stderr,
                   "Every machine gets the channel's address and secret, so that any of them can "
                   "notify you if the others fail.\n"
-                  "This includes rented ones%s%s%s%s, whose provider could read them. To prevent "
-                  "that, use --private\n",
+                  "This includes rented ones%s%s%s%s, whose provider could read them.%s\n",
                   first != NULL ? " (now " : "", first != NULL ? first : "",
-                  json_array_size(others) > 1 ? " and more" : "", first != NULL ? ")" : "");
+                  json_array_size(others) > 1 ? " and more" : "", first != NULL ? ")" : "",
+                  given.allow_rented ? "" : " To prevent that, use --private");
 }
 
 static int add(struct cli *cli, const char *type, const char *where)
@@ -189,7 +193,9 @@ static int add(struct cli *cli, const char *type, const char *where)
     json_t *pool = cli_call(cli, API_GET, "/v1/alerts", NULL, NULL, &code);
     if (pool == NULL)
         return code;
-    print_recipients(pool, given.private_only);
+    /* The daemon applies this default too, but one that runs 0.6.0 does not. */
+    bool private = given.private_only || (given.user != NULL && !given.allow_rented);
+    print_recipients(pool, private);
     json_decref(pool);
     if (name[0] == '\0' || !cli_target(target, sizeof(target), "alerts", name, ""))
         return cli_usage(cli,
@@ -199,7 +205,8 @@ static int add(struct cli *cli, const char *type, const char *where)
     bool plain = strncmp(cli_text(channel, "url"), "http:", 5) == 0;
     if (code == CLI_OK)
         code = cli_simple(cli, API_PUT, target,
-                          json_pack("{s:O,s:b}", "channel", channel, "private", given.private_only),
+                          json_pack("{s:O,s:b,s:o*}", "channel", channel, "private", private,
+                                    "allow_rented", given.allow_rented ? json_true() : NULL),
                           NULL);
     json_decref(channel);
     if (code == CLI_OK && plain)
@@ -261,7 +268,8 @@ static int test_all(struct cli *cli, const char *node)
 static int run_alerts(struct cli *cli)
 {
     bool for_add = given.name || given.silent || given.ca || given.secret || given.token ||
-                   given.server || given.user || given.from || given.private_only || given.tls;
+                   given.server || given.user || given.from || given.private_only ||
+                   given.allow_rented || given.tls;
     int count = cli->arg_count;
     const char *word = count > 0 ? cli->args[0] : "";
     if ((for_add && strcmp(word, "add") != 0) || (given.on != NULL && strcmp(word, "test") != 0))
@@ -285,8 +293,11 @@ static const struct cli_option options[] = {
                             "read the URL from standard input"},
     {"--name NAME", "name of the alert channel (default: its type)", .text = &given.name},
     {"--private",
-     "keep the channel's credentials off rented machines, which then cannot send alerts through it",
+     "keep the channel's credentials off rented machines, which then cannot send alerts through it "
+     "(default for mail with a login)",
      .flag = &given.private_only},
+    {"--allow-rented", "give the mail password to rented machines too, whose providers can read it",
+     .flag = &given.allow_rented},
     {"--silent-after TIME",
      "send an alert when a machine has been unreachable for this long (default: 10m)",
      .text = &given.silent},

@@ -6,6 +6,7 @@
 
 #include "admission/token.h"
 #include "base/endpoint.h"
+#include "base/host.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/node/cmd_address.h"
 #include "cli/setup/enroll.h"
@@ -41,6 +42,7 @@ static bool is_rented(const struct enroll *enroll)
 static int take_destination(struct enroll *enroll, const char *text)
 {
     const char *at = strrchr(text, '@');
+    struct ppn_failure failure;
 
     enroll->ssh.destination = text;
     enroll->host = at != NULL ? at + 1 : text;
@@ -51,6 +53,8 @@ static int take_destination(struct enroll *enroll, const char *text)
         return cli_usage(enroll->cli, "name the machine as for ssh: USER@HOST, or HOST");
     if (colon != NULL && colon == strrchr(enroll->host, ':'))
         return cli_usage(enroll->cli, "give the port of its SSH server with -p");
+    if (ppn_host_check(enroll->host, &failure) != PPN_OK)
+        return cli_usage(enroll->cli, "%s", failure.text);
 
     return CLI_OK;
 }

@@ -14,6 +14,7 @@
 #include "admission/admin/admin_key.h"
 #include "admission/admin/last_signed.h"
 #include "admission/entry.h"
+#include "base/host.h"
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/sign/cli_ask.h"
@@ -143,6 +144,8 @@ int cli_tunnel_open(struct cli *cli)
     if (cli->node == NULL || cli->node_key == NULL)
         return cli_usage(
             cli, "--node HOST[:PORT] and --key FILE must be given together, before the command");
+    if (ppn_host_check(cli->node, &why) != PPN_OK)
+        return cli_usage(cli, "--node: %s", why.text);
     struct cli_tunnel *tunnel = calloc(1, sizeof(*tunnel));
     if (tunnel == NULL) {
         (void)fputs("ppn: out of memory\n", stderr);

@@ -7,6 +7,7 @@
 #include "admission/releases.h"
 #include "admission/token.h"
 #include "api/api_request.h"
+#include "base/host.h"
 #include "node/pool/flows.h"
 #include "daemon/api/serve_internal.h"
 #include "daemon/api/versions.h"
@@ -462,7 +463,8 @@ static void follow_feed(const struct node_call *call)
     struct following *asked = call->arguments;
     struct ppn_slice text = ppn_slice(asked->key_text, strlen(asked->key_text));
     struct ppn_failure failure;
-    if (feed_setting_read(asked->url, text, &asked->key, &failure) != PPN_OK) {
+    if (ppn_host_check(asked->url, &failure) != PPN_OK ||
+        feed_setting_read(asked->url, text, &asked->key, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/host.h"
 #include "base/step.h"
 #include "devices/vpn/relay_choice.h"
 #include "devices/vpn/settings.h"
@@ -292,7 +293,13 @@ static void switch_on(const struct node_call *call)
 
 static void change(const struct node_call *call)
 {
-    set_up(call, call->arguments);
+    const struct asked *asked = call->arguments;
+    struct ppn_failure failure;
+    if (ppn_host_check(asked->endpoint, &failure) != PPN_OK ||
+        ppn_host_check(asked->address, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        set_up(call, asked);
 }
 
 static const struct api_field fields[] = {{API_TEXT(struct asked, address, "address")},

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "base/host.h"
 #include "base/json.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
@@ -23,7 +24,7 @@ bool vpn_endpoint_parse(const char *text, struct vpn_config *config)
     struct ppn_endpoint endpoint = {.port = VPN_PORT};
     size_t size = host_size(text);
     const char *rest = text + size;
-    if (size == 0 || size > OS_HOST_MAX)
+    if (size == 0 || size > OS_HOST_MAX || ppn_host_check_stored(text, NULL) != PPN_OK)
         return false;
     if (rest[0] != '\0' && (rest[0] != ':' || rest[1 + strspn(rest + 1, "0123456789")] != '\0' ||
                             os_endpoint_parse(rest, 0, &endpoint) != PPN_OK || endpoint.port == 0))

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/host.h"
 #include "monitor/core/notifier.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -129,6 +130,8 @@ enum ppn_error alert_channel_read(const json_t *object, bool strict, struct aler
     channel->from = text_of(&reader, "from", ALERT_ADDRESS_MAX);
     channel->user = text_of(&reader, "user", ALERT_ADDRESS_MAX);
     channel->ca = text_of(&reader, "ca", ALERT_CA_MAX);
+    channel->allow_rented = json_is_true(json_object_get(object, ALERT_ALLOW_RENTED));
+    channel->exposed = json_is_true(json_object_get(object, ALERT_EXPOSED));
     if (channel->type == ALERT_MAIL)
         check_mail(&reader, channel);
     else
@@ -136,6 +139,8 @@ enum ppn_error alert_channel_read(const json_t *object, bool strict, struct aler
     if (channel->ca[0] != '\0' && (strstr(channel->ca, "-----BEGIN CERTIFICATE-----") == NULL ||
                                    strstr(channel->ca, "PRIVATE KEY-----") != NULL))
         refuse(&reader, "the authority must be a certificate in PEM form, without a private key");
+    if (strict && reader.failure.code == PPN_OK)
+        (void)ppn_host_check(channel->url, &reader.failure);
     if (strict && reader.known != json_object_size(object))
         refuse(&reader, "a channel has only the fields type, url, secret, to, from, user, ca and "
                         "silent_after_s");

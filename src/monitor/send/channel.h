@@ -29,10 +29,22 @@ struct alert_channel {
     const char *to, *from, *user;
     const char *ca; /* PEM; replaces the system's certificate authorities */
     uint32_t silent_s;
+    bool allow_rented; /* the owner has agreed that rented machines get the mail password */
+    bool exposed;      /* a rented machine had the mail password without that consent */
 };
 
-/* Unknown fields are an error only if `strict`, since a later version may have stored them. The
- * failure quotes no value. */
+/* The keys of those two flags. Only the daemon sets them, so a strict read refuses them. */
+#define ALERT_ALLOW_RENTED "allow_rented"
+#define ALERT_EXPOSED      "exposed"
+
+/* A mail password usually opens the mailbox too, and with it the resets of other passwords. */
+static inline bool alert_channel_has_login(const struct alert_channel *channel)
+{
+    return channel->type == ALERT_MAIL && channel->secret[0] != '\0';
+}
+
+/* Unknown fields are an error only if `strict`, since a later version may have stored them. So is
+ * a host with leading zeros, since an earlier one may have. The failure quotes no secret. */
 enum ppn_error alert_channel_read(const json_t *object, bool strict, struct alert_channel *channel,
                                   struct ppn_failure *failure) PPN_CHECK;
 /* Writes a description for users: the recipient and the server, without the path of a URL, which is

@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/host.h"
 #include "input/text.h"
 #include "monitor/core/message.h"
 #include "monitor/send/channel.h"
@@ -335,6 +336,8 @@ enum ppn_error alert_deliver(const json_t *order, struct ppn_failure *failure)
     const json_t *message = json_object_get(order, "message");
     if (alert_channel_read(json_object_get(order, "channel"), false, &delivery.channel, failure) !=
         PPN_OK)
+        return failure->code;
+    if (ppn_host_check_stored(delivery.channel.url, failure) != PPN_OK)
         return failure->code;
     if (!read_message(message, &delivery.message))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the message has no subject or no body");

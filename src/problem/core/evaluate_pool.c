@@ -20,6 +20,10 @@ static void evaluate_setup(struct problem_list *list, const struct problem_pool 
 
 static void evaluate_alerts(struct problem_list *list, const struct problem_pool *pool)
 {
+    if (pool->exposed_channel != NULL)
+        PROBLEM_ADD(list, MAIL_PASSWORD_EXPOSED, &pool->subject, pool->exposed_channel);
+    if (pool->alerts_office_only)
+        PROBLEM_ADD(list, ALERTS_OFFICE_ONLY, &pool->subject);
     if (pool->failed_alert.error != NULL)
         PROBLEM_ADD(list, ALERTS_FAILING, &pool->subject, pool->failed_alert.node,
                     pool->failed_alert.channel, pool->failed_alert.error);

@@ -62,6 +62,8 @@ struct problem_pool {
     struct {
         const char *node, *channel, *error;
     } failed_alert;
+    const char *exposed_channel; /* a rented machine had its mail password; or NULL */
+    bool alerts_office_only;     /* the pool has a rented machine, but no channel for it */
     struct {
         struct problem_subject node;
         const char *cause; /* NULL unless the approved release has failed somewhere */

@@ -70,7 +70,7 @@ Test(firewall, a_bad_rule_names_its_fault)
     static const char *const cases[][2] = {
         {"", "IPv4 address"},           {"printer", "IPv4 address"},
         {"fd00::1", "IPv4 address"},    {"10.0.0", "IPv4 address"},
-        {"10.0.0.256", "IPv4 address"}, {"10.0.0.010", "IPv4 address"},
+        {"10.0.0.256", "IPv4 address"}, {"10.0.0.010", "write 10.0.0.10"},
         {"10.0.0.1 ", "IPv4 address"},  {"10.0.0.1:80/tcp", "IPv4 address"},
         {"10.0.0.0/33", "0 to 32"},     {"10.0.0.0/", "0 to 32"},
         {"10.0.0.1:0", "1 to 65535"},   {"10.0.0.1:4294967376", "1 to 65535"},

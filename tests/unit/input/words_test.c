@@ -93,7 +93,8 @@ Test(address, comes_back_with_its_port)
     EXPECT_CAUSE(input_address("192.0.2.1/24", host, &port, &why), "leave out the /");
     EXPECT_CAUSE(input_address("a, b", host, &port, &why), "one at a time");
     EXPECT_CAUSE(input_address_plausible("2001:db8::1:51820", &why), "[ADDR]:PORT");
-    cr_expect_eq(input_address_plausible("192.0.2.010", &why), PPN_ERROR_CONFLICT);
+    cr_expect_eq(input_address_plausible("192.0.2.010", &why), PPN_ERROR_INVALID);
+    cr_expect_eq(input_address_plausible("192.0.2.007", &why), PPN_ERROR_CONFLICT);
     cr_expect_eq(input_address_plausible("10.300", &why), PPN_ERROR_CONFLICT);
     cr_expect_eq(input_address_plausible("fe80::1%eth0", &why), PPN_OK);
 }

@@ -620,6 +620,10 @@ Test(evaluate, the_pool)
     WITH(pool.joins = 9, pool.joiner = node.subject, pool.failed_alert.error = "refused");
     cr_expect(RAISED("joins-waiting")->advice.next.action == PPN_ACTION_ADMIT &&
               RAISED("alerts-failing"));
+    NOT_RAISED("alerts-office-only");
+    NOT_RAISED("mail-password-exposed");
+    WITH(pool.alerts_office_only = true, pool.exposed_channel = "mail");
+    cr_expect(RAISED("alerts-office-only") && RAISED("mail-password-exposed"));
     WITH(pool.settings.limit = 8, pool.settings.count = 7, pool.upgrade.cause = "no boot");
     cr_expect(RAISED("settings-limit") && RAISED("upgrade-failed"));
 }

@@ -19,10 +19,11 @@ import {
   TextField,
   toast,
 } from "../../ui/index.ts";
+import { AllowRented } from "../shared/AllowRented.tsx";
 import { useForm } from "../shared/hooks.ts";
 import { checkedName, freeName } from "../shared/names.ts";
 import { Opens } from "../shared/Opens.tsx";
-import { channelOf, EMPTY_CHANNEL } from "./channel.ts";
+import { audienceOf, channelOf, EMPTY_CHANNEL, hasLogin } from "./channel.ts";
 
 type Channel = Channels["alerts"][number];
 
@@ -58,7 +59,7 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
   const suggested = freeName(form.type, known.alerts);
   const add = () =>
     request("PUT", path`/v1/alerts/${checkedName(form.name.trim() || suggested)}`, {
-      private: form.private,
+      ...audienceOf(form),
       channel: channelOf(form),
     }).then(onDone);
   return (
@@ -79,10 +80,13 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
         </>
       )}
       <p class="hint">
-        These credentials are shared with every machine, so that any machine can alert you when another fails. Use credentials that can only
-        send messages.
+        {form.type === "mail" && !form.allowRented
+          ? "The mail password is stored only on your own machines."
+          : "These credentials are shared with every machine, so that any machine can alert you when another fails."}{" "}
+        Use credentials that can only send messages.
       </p>
-      {known.untrusted.length > 0 && (
+      {hasLogin(form) && <AllowRented what="the mail password" checked={form.allowRented} onChange={set("allowRented")} />}
+      {!hasLogin(form) && known.untrusted.length > 0 && (
         <Checkbox
           label={`Do not share with ${list(known.untrusted)}`}
           hint="You will not be alerted if all the other machines are down."

@@ -13,7 +13,14 @@ export const EMPTY_CHANNEL = {
   ca: "",
   minutes: "10",
   private: false,
+  allowRented: false,
 };
+
+export const hasLogin = (form: typeof EMPTY_CHANNEL): boolean => form.type === "mail" && form.user.trim() !== "";
+
+/** Which machines get the channel. A mail password needs consent, and the other channels are shared by default. */
+export const audienceOf = (form: typeof EMPTY_CHANNEL): object =>
+  hasLogin(form) ? { private: !form.allowRented, allow_rented: form.allowRented || undefined } : { private: form.private };
 
 /** Port 465 uses implicit TLS. A server on any other port must offer STARTTLS. */
 function mailUrl(server: string): string {

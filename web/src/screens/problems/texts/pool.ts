@@ -13,6 +13,16 @@ export const POOL: Texts = {
     says: "You may miss problems, because {node} could not send them.",
     more: "Fix the cause, and then send a test alert.",
   },
+  "mail-password-exposed": {
+    title: "Change the mail password of {channel}",
+    says: "An older version of PPN gave this password to a rented machine, whose provider could have read it.",
+    more: "Change the password at your mail provider. Then remove the channel and add it again.",
+  },
+  "alerts-office-only": {
+    title: "Nobody could report an outage of the whole office",
+    says: "Rented machines do not get your mail password, and have no other way to alert you.",
+    more: "Add an ntfy or webhook channel.",
+  },
   "no-time-zone": {
     title: "The pool has no time zone",
     says: "Machines with PPN OS use UTC, so nightly backups and updates may run during your working day.",
