@@ -21,6 +21,15 @@ destinations_inventory() { # NODE
            (.verification | .limit_bytes, .suspect or .damage_unix_ms > 0)]'
 }
 
+# Several machines may each store an escrow. One that arrives after the extension has the bucket's shorter lock.
+escrow_is_complete() { # DESTINATION
+    local node
+    api backup-places | jq -e --arg place "$1" '.places[] | select(.location == $place).phrase == "opens"' || return
+    for node in n1 n2 n3; do
+        ps -o comm= -p "$(ip netns pids "ppn-$LAB-$node" | paste -sd,)" | lacks '^ppn-backup' || return
+    done
+}
+
 create_locked_bucket() {
     say "it backs up to a locked bucket, and extends the locks"
     server=10.99.0.9
@@ -31,6 +40,7 @@ create_locked_bucket() {
     locked_policy locked | make_minio_key locker
     use_s3_key locker
     old backup diary --to "$locked"
+    within 180 escrow_is_complete "$locked" || fail "no escrow: $(query n1 backups)"
     old backups --from "$locked" --extend-locks 60d --yes
     old backups --from "$locked" --verify-limit 1G
     await_lock_days "$locked" '[60]'
