@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "move/move_fit.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/disk_layout.h"
 #include "base/number.h"
+#include "base/space.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/keys.h"
@@ -26,6 +28,8 @@
 #include "vm/arrival/vm_verify.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_thin.h"
+#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_space.h"
 
 void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm)
@@ -186,6 +190,13 @@ static enum ppn_error rank(const struct node_flows *flows, const struct vm_recor
     return error;
 }
 
+static void add_candidate(struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
+                          uint32_t *count, struct node_move_candidate candidate)
+{
+    if (*count < NODE_MOVE_CANDIDATES_MAX)
+        candidates[(*count)++] = candidate;
+}
+
 enum ppn_error
 node_move_rank(const struct node_flows *flows, const struct vm_departure *departure,
                const struct vm_record *record, const struct wire_move_vm *vm,
@@ -197,26 +208,56 @@ node_move_rank(const struct node_flows *flows, const struct vm_departure *depart
     struct node_move_candidate others[NODE_MOVE_CANDIDATES_MAX] = {0};
     struct ppn_node_id replica_node;
     uint32_t other_count = 0;
-    bool any = ppn_node_id_is_zero(target);
     if (!node_replicas_target_node(flows->replicas, &record->id, &replica_node) ||
-        (!any && !ppn_node_id_equal(target, &replica_node)) ||
+        (!ppn_node_id_is_zero(target) && !ppn_node_id_equal(target, &replica_node)) ||
         !node_move_uses_replica(flows, departure, &record->id, &replica_node))
         return rank(flows, record, vm, target, asker, candidates, count, failure);
-    enum ppn_error error =
-        rank(flows, record, &changes, &replica_node, asker, candidates, count, failure);
-    if (!any)
-        return error;
-    bool fits = error == PPN_OK;
-    error = rank(flows, record, vm, target, asker, others, &other_count, failure);
-    if (fits && candidates[0].rented)
-        fits = error == PPN_OK ? others[0].rented : error != PPN_ERROR_BUSY;
-    *count = fits ? 1 : 0;
-    for (uint32_t i = 0; i < other_count && *count < NODE_MOVE_CANDIDATES_MAX; i++) {
-        others[i].on_replica = ppn_node_id_equal(&others[i].id, &replica_node);
-        if (!fits || !others[i].on_replica)
-            candidates[(*count)++] = others[i];
+
+    bool fits =
+        rank(flows, record, &changes, &replica_node, asker, candidates, count, failure) == PPN_OK;
+    struct node_move_candidate replica = candidates[0];
+    enum ppn_error error = rank(flows, record, vm, target, asker, others, &other_count, failure);
+    bool first =
+        fits && (!replica.rented || (error == PPN_OK ? others[0].rented : error != PPN_ERROR_BUSY));
+
+    bool listed = false;
+    *count = first ? 1 : 0;
+    for (uint32_t i = 0; i < other_count; i++) {
+        bool same = ppn_node_id_equal(&others[i].id, &replica_node);
+        if (same && fits && !first)
+            add_candidate(candidates, count, replica);
+        add_candidate(candidates, count, others[i]);
+        listed |= same;
     }
-    return fits ? PPN_OK : error;
+
+    /* The ranking of several machines does not count on the space that the replica gives up. */
+    replica.on_replica = false;
+    if (first && !listed)
+        add_candidate(candidates, count, replica);
+    return first ? PPN_OK : error;
+}
+
+enum ppn_error node_move_check_update(const struct node_flows *flows,
+                                      const struct vm_record *record, struct ppn_failure *failure)
+{
+    const struct vm_replica *stored =
+        vm_replica_find(node_replicas_store(flows->replicas), &record->id);
+    struct node_replica replica;
+    struct node_vm listed;
+    if (!node_replicas_find(flows->replicas, &record->id, &replica) ||
+        node_vm_by_id(flows->directory, &record->id, &listed) != PPN_OK)
+        return PPN_OK;
+
+    uint64_t new_bytes = ppn_minus(listed.info.status.data_bytes, replica.used_bytes);
+    uint64_t mib = ppn_disk_shortage_mib(
+        vm_replica_space_use(stored, false).work,
+        vm_replica_disk_figures(stored, vm_host_disk_figures(flows->host, NULL)), 2 * new_bytes);
+    if (mib == 0)
+        return PPN_OK;
+    return ppn_fail_with(failure, PPN_ERROR_NO_SPACE, ppn_space_advice(flows->pool->name),
+                         "%s needs %" PRIu64 " MiB more free disk space to update its replica of "
+                         "%s. Free up space: {next}",
+                         flows->pool->name, mib, record->config.name);
 }
 
 static bool has_room(const struct node_flows *flows, const struct wire_move_vm *vm,

@@ -30,7 +30,8 @@ static inline struct wire_move_vm node_move_on_replica(const struct wire_move_vm
 }
 
 /* At the source: lists the candidates, best first, or only `target` if that is not zero. The
- * replica's machine is the best, unless it is rented and an unrented machine fits. If there is no
+ * replica's machine is the best, unless it is rented and an unrented machine fits. It is listed a
+ * second time for the whole disk, which can need less space than a large update. If there is no
  * candidate, it fails with NO_CANDIDATE and the reason. It returns BUSY if no unrented node fits
  * but gossip may be out of date. That happens when this node has just started, or does not know yet
  * that `asker` is back. */
@@ -40,6 +41,11 @@ node_move_rank(const struct node_flows *flows, const struct vm_departure *depart
                const struct ppn_node_id *target, const struct ppn_node_id *asker,
                struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
                uint32_t *count, struct ppn_failure *failure) PPN_CHECK;
+
+/* At the replica's machine: whether a thin VM's new data fits twice, because an update is stored in
+ * full before it is applied. Call it only before the move begins, since that update uses the space. */
+enum ppn_error node_move_check_update(const struct node_flows *flows,
+                                      const struct vm_record *record, struct ppn_failure *failure);
 
 /* At the target: parses the VM's record, and checks the VM against this node's current load. */
 enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_move_vm *vm,

@@ -111,8 +111,12 @@ static void begin_step(struct move *move)
 {
     const struct move_source_record *record = &move->core.record;
 
+    /* The guest gets more space only once its changes have been sent, because each byte that it
+     * writes after the replica's update must also fit into the file of changes. */
+    bool awaits_changes = move->stored.on_replica && record->layer == 0;
     if (move->departure != NULL)
-        vm_departure_set_live(move->departure, record->live && record->step != MOVE_STEP_UNDO);
+        vm_departure_set_live(move->departure,
+                              record->live && record->step != MOVE_STEP_UNDO && !awaits_changes);
     node_move_space_provide(&move->space, move->departure, record->step, on_space_freed, move);
 }
 

@@ -131,6 +131,8 @@ static void answer_probe(struct node_move_question *question)
     const struct ppn_vm_config *config = &question->record.config;
     struct ppn_failure failure;
     if (node_move_fit(flows, &asked->vm, &question->record, &failure) != PPN_OK ||
+        (asked->vm.on_replica &&
+         node_move_check_update(flows, &question->record, &failure) != PPN_OK) ||
         node_move_check_home(flows, config, &question->asker, &failure) != PPN_OK) {
         finish(question, &failure);
         return;

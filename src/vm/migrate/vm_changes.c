@@ -135,11 +135,13 @@ static void flush_file(struct vm_script *script)
     vm_block_reopen(script, file_options(script, true));
 }
 
-/* A disk without an overlay is that of a locked VM, which has not run since the point. */
+/* A disk without an overlay is that of a locked VM, which has not run since the point. The file
+ * size limit is lifted, because it is meant for the overlay, which may be far smaller. */
 static void fill_file(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {open_file,  vm_block_query_nodes, start_job, await_job,
-                                            flush_file, close_file,           NULL};
+    static vm_script_step *const steps[] = {
+        vm_step_lift_limit, open_file,  vm_block_query_nodes,  start_job, await_job,
+        flush_file,         close_file, vm_step_restore_limit, NULL};
     if (vm_transit_of(script).overlays > 0)
         vm_script_call(script, steps);
 }
