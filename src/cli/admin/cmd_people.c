@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/admin/cli_people.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
 
@@ -142,6 +144,43 @@ static int ask(struct cli *cli, enum api_method method, const char *who, json_t 
     return code;
 }
 
+/* `verb` is "can" or "will". */
+static void print_removed(const json_t *answer, const char *verb)
+{
+    const json_t *removed = json_object_get(answer, "removed");
+    for (size_t i = 0; i < json_array_size(removed); i++) {
+        const json_t *vm = json_array_get(removed, i);
+        (void)fprintf(stderr, "%s %s no longer %s %s\n",
+                      cli_text(json_object_get(answer, "person"), "name"), verb,
+                      cli_text(vm, "access"), cli_text(vm, "name"));
+    }
+}
+
+static bool yes;
+
+/* Replacing a list can remove access that the user did not name, so a user at a terminal is asked
+ * first. Scripts are not, because they use these options to declare the whole list. */
+static int confirm_replacement(struct cli *cli, const char *who)
+{
+    if (yes || cli->json || isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1 ||
+        (json_object_get(cli->body, "vms") == NULL &&
+         json_object_get(cli->body, "operate") == NULL))
+        return CLI_OK;
+
+    json_auto_t *plan = NULL;
+    json_t *body = json_copy(cli->body);
+    if (json_object_set_new(body, "dry_run", json_true()) != 0) {
+        json_decref(body);
+        return cli_fail(cli, PPN_ERROR_NO_MEMORY, CLI_NO_ADVICE, "out of memory");
+    }
+    int code = ask(cli, API_POST, who, body, &plan);
+    if (code != CLI_OK || json_array_size(json_object_get(plan, "removed")) == 0)
+        return code;
+
+    print_removed(plan, "will");
+    return cli_confirm(cli, false, "To keep the current VMs, use --add-vm. Remove this access?");
+}
+
 static int save(struct cli *cli, const char *who, json_t *body)
 {
     json_t *answer = NULL;
@@ -154,6 +193,7 @@ static int save(struct cli *cli, const char *who, json_t *body)
     }
     json_auto_t *people = json_pack("[O*]", json_object_get(answer, "person"));
     print_people(cli, people);
+    print_removed(answer, "can");
     if (who == NULL)
         (void)fprintf(stderr, "To add a phone or PC: ppn device add NAME --for PERSON\n");
     json_decref(answer);
@@ -210,27 +250,34 @@ static struct cli_keys keys;
 static int take_vms(const struct cli_arg *arg)
 {
     json_t *body = arg->cli->body;
-    if (json_object_get(body, arg->name) == NULL)
-        (void)json_object_set_new(body, arg->name, json_array());
+    const char *key = arg->option->key;
+    if (json_object_get(body, key) == NULL)
+        (void)json_object_set_new(body, key, json_array());
     for (const char *text = arg->value; *text != '\0';) {
         size_t size = strcspn(text, ",");
-        if (json_array_append_new(json_object_get(body, arg->name), json_stringn(text, size)) != 0)
+        if (json_array_append_new(json_object_get(body, key), json_stringn(text, size)) != 0)
             return cli_usage(arg->cli, NOT_TEXT);
         text += size + (text[size] == ',');
     }
     return CLI_OK;
 }
 
+static int change_person(struct cli *cli, const char *who)
+{
+    int code = confirm_replacement(cli, who);
+    return code != CLI_OK ? code : save(cli, who, json_incref(cli->body));
+}
+
 static int run_person(struct cli *cli)
 {
     const char *verb = cli->args[0], *name = cli->args[1];
     if (strcmp(verb, "change") == 0 && json_object_size(cli->body) > 0)
-        return cli_finish(save(cli, name, json_incref(cli->body)));
+        return cli_finish(change_person(cli, name));
     if (strcmp(verb, "rm") == 0 && json_object_size(cli->body) == 0)
         return cli_finish(remove_person(cli, &keys, name));
     if (strcmp(verb, "add") != 0)
-        return cli_usage(cli, "expected add, change or rm; change needs --vms, --operate or "
-                              "--name, and rm accepts none of them");
+        return cli_usage(cli, "expected add, change or rm; change needs --add-vm, --remove-vm, "
+                              "--vms, --operate or --name, and rm accepts none of them");
     if (json_object_get(cli->body, "name") != NULL)
         return cli_usage(cli, "--name applies only to change");
     if (json_object_set_new(cli->body, "name", json_string(name)) != 0)
@@ -243,13 +290,18 @@ static const struct cli_option person_options[] = {
     {"rm NAME", .complete = "/v1/people"},
     {"--vms VM,...",
      "the VMs that the person's devices can reach; with change, this replaces the current list",
+     .key = "vms", .take = take_vms, .complete = "/v1/vms"},
+    {"--add-vm VM,...", "with change: let the person reach these VMs too", .key = "add_vms",
      .take = take_vms, .complete = "/v1/vms"},
+    {"--remove-vm VM,...", "with change: remove the person's access to these VMs",
+     .key = "remove_vms", .take = take_vms, .complete = "/v1/vms"},
     {"--operate VM,...",
      "the VMs that the person can also start, stop and open a console on in the web UI",
-     .take = take_vms, .complete = "/v1/vms"},
+     .key = "operate", .take = take_vms, .complete = "/v1/vms"},
     {"--name NAME", "with change: rename the person", .key = "name", .error = NOT_TEXT},
     {"--key FILE", "with rm: use this admin key to revoke the person's devices", CLI_KEYS(&keys)},
     CLI_FORCE_OPTION,
+    CLI_YES_OPTION(&yes),
     {0}};
 
 CLI_COMMAND(cli_person, "person",
@@ -257,5 +309,6 @@ CLI_COMMAND(cli_person, "person",
             "Adds or removes a person, or sets which VMs they can reach", .run = run_person,
             .options = person_options, .arguments = {2, 2, "add change rm"},
             .examples = "ppn person add anna --vms files,wiki\n"
+                        "ppn person change anna --add-vm payroll --remove-vm files\n"
                         "ppn person change anna --operate wiki\n"
                         "ppn person rm anna\n");

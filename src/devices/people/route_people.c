@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/json.h"
 #include "base/step.h"
 #include "devices/people/people.h"
 #include "node/api/action.h"
@@ -18,21 +19,28 @@
 
 /* ---- the list ---- */
 
+/* Finds a VM of a person's list, even in the trash. */
+static bool find_listed(const struct node_flows *flows, const json_t *list, size_t index,
+                        struct node_vm *vm)
+{
+    struct api_vm_ref ref = {.is_id = true};
+    return people_list_at(list, index, &ref.id) &&
+           (node_vm_by_id(flows->directory, &ref.id, vm) == PPN_OK ||
+            node_vm_trashed_newest(flows->directory, &ref, vm) == PPN_OK);
+}
+
 /* Omits VMs that no longer exist on any machine. */
 static json_t *vms_json(const struct node_flows *flows, const struct person *person)
 {
     json_t *vms = json_array();
     for (size_t i = 0; i < json_array_size(person->vms); i++) {
-        struct api_vm_ref ref = {.is_id = true};
         struct node_vm vm;
-        if (!people_list_at(person->vms, i, &ref.id) ||
-            (node_vm_by_id(flows->directory, &ref.id, &vm) != PPN_OK &&
-             node_vm_trashed_newest(flows->directory, &ref, &vm) != PPN_OK))
+        if (!find_listed(flows, person->vms, i, &vm))
             continue;
         (void)json_array_append_new(vms, json_pack("{sO ss sb ss*}", "id",
                                                    json_array_get(person->vms, i), "name",
                                                    vm.info.config.name, "operate",
-                                                   people_list_has(person->operate, &ref.id),
+                                                   people_list_has(person->operate, &vm.info.id),
                                                    "problem", people_obstacle(flows, &vm)));
     }
     return vms;
@@ -86,9 +94,30 @@ static void on_stored(void *context, const struct ppn_failure *failure)
     free(storing);
 }
 
+/* Lists the VMs that the person can no longer reach, or no longer operate. */
+static json_t *removed_json(const struct node_flows *flows, const struct person *old,
+                            const struct person *person)
+{
+    json_t *removed = json_array();
+    for (size_t i = 0; i < json_array_size(old->vms); i++) {
+        struct node_vm vm;
+        if (!find_listed(flows, old->vms, i, &vm))
+            continue;
+
+        bool reaches = people_list_has(person->vms, &vm.info.id);
+        if (!reaches || (people_list_has(old->operate, &vm.info.id) &&
+                         !people_list_has(person->operate, &vm.info.id)))
+            (void)json_array_append_new(
+                removed, json_pack("{sO ss ss}", "id", json_array_get(old->vms, i), "name",
+                                   vm.info.config.name, "access", reaches ? "operate" : "reach"));
+    }
+    return removed;
+}
+
 /* Answers with the person once `value` is on the disk. A NULL value removes the person. All members
  * get the value, because a member without `operate` may also run the person's VMs. */
-static void store(const struct node_call *call, const struct person *person, const json_t *value)
+static void store(const struct node_call *call, const struct person *old,
+                  const struct person *person, const json_t *value)
 {
     char setting[sizeof(PEOPLE_PREFIX) + PEOPLE_ID_DIGITS];
     struct ppn_failure failure;
@@ -97,8 +126,13 @@ static void store(const struct node_call *call, const struct person *person, con
         api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
-    *storing = (struct storing){call->request,
-                                json_pack("{so}", "person", person_json(call->flows, person))};
+    *storing = (struct storing){
+        call->request, json_pack("{so so*}", "person", person_json(call->flows, person), "removed",
+                                 value != NULL ? removed_json(call->flows, old, person) : NULL)};
+    if (value != NULL && json_is_true(json_object_get(call->body, "dry_run"))) {
+        on_stored(storing, NULL);
+        return;
+    }
     (void)snprintf(setting, sizeof(setting), PEOPLE_PREFIX "%016" PRIx64, person->id);
     /* Without a watch the request lives until it is answered. */
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
@@ -121,6 +155,24 @@ static void check_list(struct api_fields *fields, const char *key)
     json_decref(list);
 }
 
+/* The fields of a request that change one of a person's two lists. */
+struct list_keys {
+    const char *replace, *add, *remove;
+};
+
+static const struct list_keys vms_keys = {"vms", "add_vms", "remove_vms"};
+static const struct list_keys operate_keys = {"operate", "add_operate", "remove_operate"};
+
+static void check_lists(struct api_fields *fields, const struct list_keys *keys)
+{
+    if (api_fields_has(fields, keys->replace) &&
+        (api_fields_has(fields, keys->add) || api_fields_has(fields, keys->remove)))
+        api_fields_fail(fields, "either replace the list of VMs, or add and remove single VMs");
+    check_list(fields, keys->replace);
+    check_list(fields, keys->add);
+    check_list(fields, keys->remove);
+}
+
 /* Only checks the fields. Their values are later read from the call's body. */
 static void check_fields(struct api_fields *fields, void *arguments)
 {
@@ -132,8 +184,9 @@ static void check_fields(struct api_fields *fields, void *arguments)
             "a person's name must be one line of 1 to %d bytes, with no space at either end",
             PEOPLE_NAME_MAX);
     json_decref(name);
-    check_list(fields, "vms");
-    check_list(fields, "operate");
+    check_lists(fields, &vms_keys);
+    check_lists(fields, &operate_keys);
+    api_field_bool(fields, "dry_run", &(bool){});
 }
 
 static void append(json_t *ids, const struct ppn_request_id *id)
@@ -168,23 +221,80 @@ static bool resolve(const struct node_call *call, const struct person *old, cons
     return true;
 }
 
+/* Like resolve, but a name means the person's own VMs if they have any of that name. Access to a
+ * VM in the trash can then be removed too. */
+static bool resolve_removed(const struct node_call *call, const struct person *old,
+                            const json_t *typed, json_t *ids)
+{
+    json_auto_t *others = json_array();
+    for (size_t i = 0; i < json_array_size(typed); i++) {
+        json_t *text = json_array_get(typed, i);
+        bool is_own = false;
+        for (size_t at = 0; at < json_array_size(old->vms); at++) {
+            struct node_vm vm;
+            if (find_listed(call->flows, old->vms, at, &vm) &&
+                strcmp(vm.info.config.name, json_string_value(text)) == 0) {
+                append(ids, &vm.info.id);
+                is_own = true;
+            }
+        }
+        if (!is_own)
+            (void)json_array_append(others, text);
+    }
+    return resolve(call, old, others, ids);
+}
+
+/* Appends the ids of `from` that are not in `except`. */
+static void append_all(json_t *ids, const json_t *from, const json_t *except)
+{
+    struct ppn_request_id id;
+    for (size_t i = 0; i < json_array_size(from); i++) {
+        if (people_list_at(from, i, &id) && !people_list_has(except, &id))
+            append(ids, &id);
+    }
+}
+
+/* Fills `ids` with one list as the request leaves it, and adds what it removes to `removed`.
+ * Returns false after answering the request with an error. */
+static bool change_list(const struct node_call *call, const struct person *old,
+                        const struct list_keys *keys, const json_t *kept, json_t *ids,
+                        json_t *removed)
+{
+    const json_t *replacement = json_object_get(call->body, keys->replace);
+    if (!resolve_removed(call, old, json_object_get(call->body, keys->remove), removed))
+        return false;
+
+    append_all(ids, replacement == NULL ? kept : NULL, removed);
+    if (!resolve(call, old, replacement, ids) ||
+        !resolve(call, old, json_object_get(call->body, keys->add), ids))
+        return false;
+
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        struct node_vm vm;
+        if (ppn_json_has(removed, json_string_value(json_array_get(ids, i)))) {
+            api_reply_error(call->request, PPN_ERROR_INVALID, "you cannot both add and remove %s",
+                            find_listed(call->flows, ids, i, &vm) ? vm.info.config.name : "a VM");
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Fills both lists. A person can reach every VM that they operate, and stops operating a VM that is
  * taken from them. */
 static bool make_lists(const struct node_call *call, const struct person *old, json_t *vms,
                        json_t *operate)
 {
-    const json_t *asked_vms = json_object_get(call->body, "vms");
-    const json_t *asked_operate = json_object_get(call->body, "operate");
-    struct ppn_request_id id;
-    if (!resolve(call, old, asked_vms != NULL ? asked_vms : old->vms, vms) ||
-        !resolve(call, old, asked_operate, operate))
+    json_auto_t *removed = json_array(), *lost = json_array(), *operated = json_array();
+    if (!change_list(call, old, &vms_keys, old->vms, vms, removed))
         return false;
-    for (size_t i = 0; asked_operate == NULL && people_list_at(old->operate, i, &id); i++) {
-        if (people_list_has(vms, &id))
-            append(operate, &id);
-    }
-    for (size_t i = 0; people_list_at(operate, i, &id); i++)
-        append(vms, &id);
+
+    append_all(lost, old->operate, vms);
+    append_all(operated, old->operate, lost);
+    if (!change_list(call, old, &operate_keys, operated, operate, removed))
+        return false;
+
+    append_all(vms, operate, NULL);
     return true;
 }
 
@@ -231,7 +341,7 @@ static void save(const struct node_call *call, const struct person *old)
     } else if (make_lists(call, old, json_object_get(value, "vms"),
                           json_object_get(value, "operate"))) {
         if (people_read(old->id, value, &person))
-            store(call, &person, value);
+            store(call, old, &person, value);
         else
             api_reply_error(call->request, PPN_ERROR_FULL, "a person can have at most %d VMs",
                             PEOPLE_VMS_MAX);
@@ -271,7 +381,7 @@ static void remove_person(const struct node_call *call)
 {
     struct person person;
     if (find(call, &person))
-        store(call, &person, NULL);
+        store(call, &person, &person, NULL);
 }
 
 const struct node_action node_action_person_remove = {.no_vm = true, .run = remove_person};

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { command, path, request } from "../../api/client.ts";
 import type { Answer, Person, Vm } from "../../api/schema.ts";
+import { list } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
 import { href } from "../../lib/route.ts";
 import { usePool } from "../../store/live.ts";
@@ -12,7 +13,8 @@ import { publishedShare } from "../app/office.ts";
 import { useApp } from "../app/useApp.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { usePorts } from "../vm/Address.tsx";
-import { type Access, VmAccess } from "./VmAccess.tsx";
+import { type Access, accessChanges, accessTo } from "./access.ts";
+import { VmAccess } from "./VmAccess.tsx";
 
 export const appsOf = (person: Person, vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && person.vms.some(({ id }) => id === vm.id));
 
@@ -24,8 +26,9 @@ interface FormProps {
 }
 
 export function PersonForm({ person, onSaved, onClose }: FormProps) {
+  const [opened] = useState(person);
   const [name, setName] = useState(person.name);
-  const [access, setAccess] = useState<Access>(Object.fromEntries(person.vms.map((vm) => [vm.id, vm.operate ? "operate" : "use"])));
+  const [access, setAccess] = useState(accessTo(person.vms));
   const { vms } = usePool();
   // The person keeps access to a VM that is in the trash, so the form still lists it.
   const offered = [
@@ -33,8 +36,12 @@ export function PersonForm({ person, onSaved, onClose }: FormProps) {
     ...person.vms.filter(({ id }) => !vms.some((vm) => vm.id === id)),
   ];
   const having = (wanted: Access[string]) => offered.map(({ id }) => id).filter((id) => access[id] === wanted);
+  const changes = accessChanges(person.id ? accessTo(opened.vms) : {}, access);
+  const namesOf = (ids: string[]) => list(offered.filter(({ id }) => ids.includes(id)).map((vm) => vm.name));
   const save = async () => {
-    const body = { name: name.trim(), vms: having("use"), operate: having("operate") };
+    const body = person.id
+      ? { ...changes, name: name.trim() === opened.name ? undefined : name.trim() }
+      : { name: name.trim(), vms: having("use"), operate: having("operate") };
     onSaved((await request<Answer<"person_add">>("POST", person.id ? path`/v1/people/${person.id}` : "/v1/people", body)).person);
   };
   const [title, action] = person.id ? [`Change ${person.name}`, "Save"] : ["Add a person", "Add the person"];
@@ -43,6 +50,16 @@ export function PersonForm({ person, onSaved, onClose }: FormProps) {
       <TextField label="Name" required value={name} onInput={setName} />
       <VmAccess vms={offered} access={access} onChange={setAccess} />
       {having("operate").length > 0 && <Note>Anyone who can start and stop a VM can also use its screen and serial console.</Note>}
+      {changes.remove_vms.length > 0 && (
+        <Note tone="warn">
+          {person.name} will no longer be able to use {namesOf(changes.remove_vms)}.
+        </Note>
+      )}
+      {changes.remove_operate.length > 0 && (
+        <Note tone="warn">
+          {person.name} will no longer be able to start and stop {namesOf(changes.remove_operate)}.
+        </Note>
+      )}
     </FormDialog>
   );
 }

@@ -3,13 +3,11 @@ import { useState } from "preact/hooks";
 import { count } from "../../lib/format.ts";
 import { search } from "../../lib/search.ts";
 import { Button, Checkbox, Search } from "../../ui/index.ts";
+import type { Access } from "./access.ts";
 import "./access.css";
 
 /** A list of this length fits in the dialog, and needs no filter. */
 const SHORT_LIST = 6;
-
-/** Maps the id of each chosen VM to what the person may do with it. */
-export type Access = Partial<Record<string, "use" | "operate">>;
 
 interface Props {
   vms: readonly { id: string; name: string; tags?: string[] }[];

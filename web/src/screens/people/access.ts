@@ -1,0 +1,18 @@
+// What the form for a person changes. Pure.
+import type { Person } from "../../api/schema.ts";
+
+/** Maps the id of each chosen VM to what the person may do with it. */
+export type Access = Partial<Record<string, "use" | "operate">>;
+
+export const accessTo = (vms: Person["vms"]): Access => Object.fromEntries(vms.map(({ id, operate }) => [id, operate ? "operate" : "use"]));
+
+/** The request names only the differences, so that it cannot undo what someone else changed while the form was open. */
+export function accessChanges(before: Access, after: Access) {
+  const ids = Object.keys({ ...before, ...after });
+  return {
+    add_vms: ids.filter((id) => !before[id] && after[id]),
+    remove_vms: ids.filter((id) => before[id] && !after[id]),
+    add_operate: ids.filter((id) => before[id] !== "operate" && after[id] === "operate"),
+    remove_operate: ids.filter((id) => before[id] === "operate" && after[id] === "use"),
+  };
+}
