@@ -16,7 +16,7 @@ if(PPN_TESTS)
 endif()
 
 foreach(folder base input wire gossip admission placement fleet ownership wg vm transfer image host store os api web
-        node encryption devices address wake replica scrub move clone failover change backup upgrade usb files monitor https zone app selftest problem report daemon cli)
+        node encryption devices address wake replica scrub move clone failover change backup upgrade usb files monitor https zone shared app selftest problem report daemon cli)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
         add_subdirectory(src/${folder})
     endif()

@@ -4121,6 +4121,16 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Person' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/conflicts/{id}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string }, description: The value `id` of a `settings-conflict` problem }
+    delete:
+      operationId: conflict_dismiss
+      x-from: local
+      summary: Stops reporting a conflict between two changes of a setting. The setting is not changed
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/me:
     get:
       operationId: me
@@ -4480,7 +4490,7 @@ components:
         application/octet-stream:
           schema: { type: string, format: binary }
     Person:
-      description: The change has been saved to this node's disk
+      description: The change has been saved to this node's disk, unless it was a dry run
       content:
         application/json:
           schema:
@@ -4489,6 +4499,16 @@ components:
             properties:
               schema: { type: integer, enum: [1] }
               person: { $ref: '#/components/schemas/Person' }
+              removed:
+                type: array
+                description: The access that this request took away. Absent when the person is removed
+                items:
+                  type: object
+                  required: [id, name, access]
+                  properties:
+                    id: { type: string }
+                    name: { type: string }
+                    access: { type: string, enum: [reach, operate], description: "With `operate`, the person can still reach the VM" }
     Done:
       description: Done
       content:
@@ -4893,6 +4913,11 @@ components:
         name: { type: string, description: "One line, at most 63 bytes" }
         vms: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of the VMs that the person can reach. Replaces the existing list }
         operate: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of the VMs that the person can operate as well as reach. Replaces the existing list }
+        add_vms: { type: array, maxItems: 64, items: { type: string }, description: VMs to add to `vms`. Not allowed together with `vms` }
+        remove_vms: { type: array, maxItems: 64, items: { type: string }, description: VMs that the person can no longer reach or operate. Not allowed together with `vms` }
+        add_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to add to `operate`. Not allowed together with `operate` }
+        remove_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to remove from `operate`. Not allowed together with `operate` }
+        dry_run: { type: boolean, description: Returns the result without saving it }
     Error:
       type: object
       required: [code, message]
@@ -5405,6 +5430,9 @@ components:
         namesake_node: { type: string, description: The machine of a different VM that has the same name }
         in_sync: { type: integer, description: "1 if a restarted VM's replica was in sync. Otherwise absent" }
         has_destination: { type: integer, description: 1 if a pool without backups already has a backup destination. Otherwise absent }
+        id: { type: string, description: Identifies a conflict or a model of network card }
+        what: { type: string, description: The setting whose changes conflicted }
+        kept: { type: string, description: "For a conflict, `removal` or `change` if one side removed the setting, and otherwise `merge`" }
         disk_space: { $ref: '#/components/schemas/DiskSpace' }
         disk_space_node: { type: string }
     DiskSpace:

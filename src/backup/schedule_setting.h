@@ -14,6 +14,9 @@
 /* A duplicate of the setting, which survives switching the schedule off and a change by 0.3.0. */
 #define SCHEDULE_LAST_NAME "backup-last-schedule"
 
+/* How concurrent changes of these two settings are merged. */
+extern const struct shared_rules schedule_rules, schedule_last_rules;
+
 enum { SCHEDULE_WAIT_DAYS = 7 };
 #define SCHEDULE_WAIT_MS ((int64_t)SCHEDULE_WAIT_DAYS * BACKUP_DAY_S * 1000)
 

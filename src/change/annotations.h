@@ -13,6 +13,8 @@
  * After that they reuse the names of VMs and machines that are gone or have no text. */
 enum { NODE_ANNOTATED_MAX = 512 };
 
+extern const struct shared_rules node_annotations_rules;
+
 /* `id` is a VM's UUID, or a node's id in hexadecimal digits. The text is borrowed until the caller
  * returns to the loop. It is "" if there is none, or if this node may not read it. */
 const char *node_annotation(const struct node_flows *flows, const char *id, const char *key);

@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(daemon_api SOURCES ${sources}
-    LINK ppn_app ppn_backup_settings ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_problem ppn_problem_json ppn_scrub ppn_sealing ppn_selftest ppn_usb ppn_node_mesh)
+    LINK ppn_app ppn_backup_settings ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_problem ppn_problem_json ppn_scrub ppn_sealing ppn_selftest ppn_shared ppn_usb ppn_node_mesh)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/events.h"
 #include "daemon/api/serve.h"
+#include "daemon/node.h"
+#include "daemon/shared_kinds.h"
+#include "encryption/state_key/state_keys.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -11,9 +14,7 @@
 #include "node/membership/shared_sync.h"
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
-#include "daemon/node.h"
 #include "node/pool/shared_settings.h"
-#include "encryption/state_key/state_keys.h"
 
 /* ---- hooks that report events ---- */
 
@@ -110,7 +111,7 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
     struct node_flows *flows = &node->flows;
     enum ppn_error error = open_log(node, hooks, failure);
     if (error == PPN_OK)
-        error = node_shared_open(&node->pool, &flows->shared, failure);
+        error = node_shared_open(&node->pool, node_shared_kinds, &flows->shared, failure);
     if (error != PPN_OK)
         return error;
     flows->shared_sync = node_shared_sync_open(&node->pool, flows->peers, flows->shared);

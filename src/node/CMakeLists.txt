@@ -1,7 +1,7 @@
 # Each part links without those below it in this file (tests/unit/layers).
 file(GLOB sources CONFIGURE_DEPENDS pool/*.c)
 ppn_library(node_pool SOURCES ${sources}
-    LINK ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_base PkgConfig::SODIUM
+    LINK ppn_shared_core ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_base PkgConfig::SODIUM
     PkgConfig::JANSSON)
 file(GLOB sources CONFIGURE_DEPENDS peers/*.c)
 ppn_library(node_peers SOURCES ${sources}

@@ -203,6 +203,7 @@ void node_problems_find(const struct node_flows *flows, bool full, struct proble
     node_problems_find_here(flows, full, list);
     node_problems_find_in_links(flows, list);
     node_problems_find_in_retries(flows, list);
+    node_problems_find_in_conflicts(flows, &facts.subject, list);
     node_problems_find_in_members(flows, full, &facts, list);
     node_problems_find_in_destinations(flows, &facts, list);
     problem_evaluate_pool(list, &facts);

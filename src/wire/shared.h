@@ -17,6 +17,8 @@ enum {
     WIRE_SHARED_SIGNATURE_SIZE = 64,
     WIRE_SHARED_BODY_MAX = WIRE_SHARED_SALT_SIZE + WIRE_SHARED_VALUE_MAX,
     WIRE_SHARED_RECORD_MAX = WIRE_SHARED_BODY_MAX + 512,
+    WIRE_SHARED_REMOVAL_HISTORY_MAX = 16 * 1024,
+    WIRE_SHARED_BLANKS_PER_BYTE = 4,
     WIRE_SHARED_MARK_SIZE = 25,
     WIRE_SHARED_SUMMARY_MAX = WIRE_SHARED_NAMES_MAX * WIRE_SHARED_MARK_SIZE + 32
 };
@@ -28,16 +30,27 @@ struct wire_shared {
     struct ppn_node_id signer;
     struct ppn_hash hash; /* SHA-256 of the body, or zero if the setting is removed */
     uint8_t signature[WIRE_SHARED_SIGNATURE_SIZE];
-    struct ppn_slice body; /* the salt, then JSON; borrowed; empty if removed or withheld */
+    /* the salt, then JSON, then the history as blanks; borrowed; empty if removed or withheld */
+    struct ppn_slice body;
+    /* A removal has no body, so its history is here. Older versions drop it. Borrowed. */
+    struct ppn_slice removal_history;
+    uint8_t history_signature[WIRE_SHARED_SIGNATURE_SIZE];
 };
 
 bool wire_shared_name_valid(const char *name);
 bool wire_shared_removed(const struct wire_shared *record);
 
-/* Fills in the hash and the signature. */
+/* A body carries its history as white space after the JSON. Older versions then read exactly the
+ * same value, and nobody who passes the record on can remove the history. `blanks` needs
+ * WIRE_SHARED_BLANKS_PER_BYTE bytes for each byte of the history. */
+void wire_shared_history_write(struct ppn_slice history, uint8_t *blanks);
+/* Returns the size of the body's history, and copies it to `history` unless that is NULL. */
+size_t wire_shared_history_read(struct ppn_slice body, uint8_t *history);
+
+/* Fills in the hash and the signatures. */
 void wire_shared_sign(const struct ppn_hash *network, struct wire_shared *record,
                       const uint8_t *secret_key);
-/* Checks the signature, and the body if there is one. */
+/* Checks the signatures, and the body if there is one. */
 bool wire_shared_signed(const struct ppn_hash *network, const struct wire_shared *record);
 
 enum ppn_error wire_shared_encode(const struct wire_shared *record,

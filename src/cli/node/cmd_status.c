@@ -16,7 +16,8 @@ static const char *step_words(struct cli *cli, struct ppn_advice advice, char *o
     return cli_advised(cli, command, &advice, out);
 }
 
-static void print_problem(struct cli *cli, const char *label, enum cli_colour colour, const json_t *problem)
+static void print_problem(struct cli *cli, const char *label, enum cli_colour colour,
+                          const json_t *problem)
 {
     char text[CLI_ADVISED_MAX], fix[CLI_ADVISED_MAX];
     cli_problem_words(cli, problem, text, fix);
@@ -75,10 +76,11 @@ static void print_status(struct cli *cli, const json_t *status)
     cli_fact(cli, "node", CLI_PLAIN, "%s (%s)%s", cli_text(status, "name"),
              cli_text(status, "fingerprint"),
              cli_flag(status, "admin") ? ", holds the admin key" : "");
-    cli_fact(cli, "phase", strcmp(phase, "member") == 0 ? CLI_GREEN : CLI_YELLOW, "%s", CLI_ADVISED(cli, status, "phase"));
+    cli_fact(cli, "phase", strcmp(phase, "member") == 0 ? CLI_GREEN : CLI_YELLOW, "%s",
+             CLI_ADVISED(cli, status, "phase"));
     if (cli_text(status, "words")[0] != '\0')
-        cli_fact(cli, "words", CLI_BOLD, "%s  (on a member, %s must show the same)", cli_text(status, "words"),
-                 STEP_WORDS(cli, LIST_JOINS));
+        cli_fact(cli, "words", CLI_BOLD, "%s  (on a member, %s must show the same)",
+                 cli_text(status, "words"), STEP_WORDS(cli, LIST_JOINS));
     cli_fact(cli, "mesh", strcmp(cli_text(status, "mesh"), "plain") == 0 ? CLI_RED : CLI_PLAIN,
              "%s%s%s %s", cli_text(status, "mesh"),
              strcmp(cli_text(status, "mesh"), "plain") == 0 ? " (NOT ENCRYPTED)" : "",
@@ -129,8 +131,26 @@ static void print_status(struct cli *cli, const json_t *status)
         cli_fact(cli, "problem", CLI_RED, "%s", CLI_ADVISED(cli, status, "problem"));
 }
 
+static const char *conflict;
+
+static int dismiss_conflict(struct cli *cli)
+{
+    char target[API_TARGET_MAX];
+    json_auto_t *answer = NULL;
+    if (conflict[0] == '\0' || !cli_target(target, sizeof(target), "conflicts", conflict, ""))
+        return cli_usage(cli, "--dismiss needs the ID that the problem shows");
+
+    int code = cli_simple(cli, API_DELETE, target, NULL, &answer);
+    if (code == CLI_OK && !cli->json)
+        (void)puts("The conflict is dismissed.");
+    return cli_finish(code);
+}
+
 static int cmd_status(struct cli *cli)
 {
+    if (conflict != NULL)
+        return dismiss_conflict(cli);
+
     json_auto_t *answer = NULL;
     int code = cli_simple(cli, API_GET, "/v1/status", NULL, &answer);
     if (answer != NULL && !cli->json)
@@ -140,5 +160,10 @@ static int cmd_status(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_status, "status", "", "Shows this machine's status and any problems",
-            .run = cmd_status, .examples = "ppn status\n");
+static const struct cli_option status_options[] = {
+    {"--dismiss ID", "stop reporting a conflict between two changes of a setting",
+     .text = &conflict},
+    {}};
+
+CLI_COMMAND(cli_status, "status", "[--dismiss ID]", "Shows this machine's status and any problems",
+            .run = cmd_status, .options = status_options, .examples = "ppn status\n");

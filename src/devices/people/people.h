@@ -14,8 +14,8 @@
  *   a node has the device's entry, but not yet the setting              nothing is granted there
  *   a node runs 0.3.0                 it knows no such device, so no VM there is reachable
  *   a node is cut off at a change     it keeps the old list, but access needs both ends to allow it
- *   two nodes change one person       the later change wins entirely, even over a removal; but the
- *                                     devices stay revoked */
+ *   two nodes change one person       each VM and the name are merged separately; in a conflict, a
+ *                                     removal of access or of the person wins (people_rules.c) */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -31,6 +31,8 @@ struct node_vm;
 #define PEOPLE_PREFIX "person/"
 
 enum { PEOPLE_MAX = 256, PEOPLE_VMS_MAX = 64, PEOPLE_NAME_MAX = 63, PEOPLE_ID_DIGITS = 16 };
+
+extern const struct shared_rules people_rules;
 
 /* A person borrows from the setting, so it is valid until the caller returns to the loop. */
 struct person {

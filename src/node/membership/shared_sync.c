@@ -86,11 +86,26 @@ static void send_summary(struct node_shared_sync *sync, const struct ppn_node_id
         ppn_log(PPN_LOG_DEBUG, "settings-unsent", "text=\"the next comparison repeats it\"");
 }
 
+/* Returns the number of bytes that were sent, or 0. */
+static size_t send_record(struct node_shared_sync *sync, const struct ppn_node_id *to,
+                          const struct wire_shared *record)
+{
+    uint8_t *bytes = malloc(WIRE_SHARED_RECORD_MAX);
+    if (bytes == NULL)
+        return 0;
+    struct ppn_writer writer = ppn_writer(bytes, WIRE_SHARED_RECORD_MAX);
+    enum ppn_error error = wire_shared_encode(record, &writer);
+    PPN_ASSERT(error == PPN_OK);
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_SHARED, .shared = ppn_written(&writer)};
+    error = node_peers_send(sync->peers, to, &frame);
+    free(bytes);
+    return error == PPN_OK ? writer.size : 0;
+}
+
 static void send_newer_records(struct node_shared_sync *sync, const struct ppn_node_id *to,
                                const struct wire_shared_summary *theirs)
 {
     struct wire_shared record;
-    uint8_t *bytes = NULL;
     size_t sent = 0;
     for (uint32_t i = 0;
          sent < ANSWER_BYTES_MAX && node_shared_record(sync->shared, i, to, &record); i++) {
@@ -98,18 +113,11 @@ static void send_newer_records(struct node_shared_sync *sync, const struct ppn_n
         if (!wire_shared_is_newer(&mark, theirs->marks) ||
             !wire_shared_is_newer(&mark, theirs->more) || !has_capacity_for(theirs, &mark))
             continue;
-        bytes = bytes != NULL ? bytes : malloc(WIRE_SHARED_RECORD_MAX);
-        if (bytes == NULL)
-            return;
-        struct ppn_writer writer = ppn_writer(bytes, WIRE_SHARED_RECORD_MAX);
-        enum ppn_error error = wire_shared_encode(&record, &writer);
-        PPN_ASSERT(error == PPN_OK);
-        struct wire_peer_frame frame = {.kind = WIRE_PEER_SHARED, .shared = ppn_written(&writer)};
-        if (node_peers_send(sync->peers, to, &frame) != PPN_OK)
+        size_t size = send_record(sync, to, &record);
+        if (size == 0)
             break;
-        sent += writer.size;
+        sent += size;
     }
-    free(bytes);
 }
 
 static bool has_all_of(const struct node_shared_sync *sync, struct ppn_slice theirs)
@@ -149,10 +157,12 @@ static enum ppn_error on_record(struct node_shared_sync *sync, const struct ppn_
 {
     const struct node_pool *pool = sync->pool;
     char scratch[PPN_FINGERPRINT_TEXT];
-    struct wire_shared record;
+    struct wire_shared record, own;
     enum ppn_error error = wire_shared_decode(bytes, &record);
     if (error != PPN_OK)
         return error;
+    if (node_shared_would_lose(sync->shared, from, &record, &own))
+        (void)send_record(sync, from, &own);
     bool lacked = node_shared_lacks(sync->shared, &record);
     const char *why = node_shared_take(sync->shared, from, &record);
     if (lacked && !node_shared_lacks(sync->shared, &record)) {

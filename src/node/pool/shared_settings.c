@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "node/pool/shared_settings.h"
 
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +11,9 @@
 #include "base/step.h"
 #include "base/text.h"
 #include "node/pool/pool.h"
+#include "node/pool/shared_row.h"
 #include "os/os_clock.h"
+#include "shared/core/shared_conflicts.h"
 
 /* The records share the table META, because 0.2.0 does not open a store with a further table. */
 static const char key_prefix[] = "shared:";
@@ -28,26 +29,19 @@ enum {
     REVISION_BITS = 44
 };
 
-struct row {
-    struct wire_shared record; /* its body is stored right after this struct */
-    json_t *value;
-    bool unwritten;
-    bool beyond_legacy; /* its name was added after an older version's limit was reached */
-    uint8_t body[];
-};
-
 struct write {
     struct node_shared *shared; /* NULL if it was closed while the write was pending */
     struct write *next;
     char name[NODE_SHARED_NAME_MAX + 1];
-    struct row *own; /* from node_shared_set; NULL if the table has the row already */
+    struct shared_row *own; /* from node_shared_set; NULL if the table has the row already */
     node_shared_done_fn *done;
     void *context;
 };
 
 struct node_shared {
     const struct node_pool *pool;
-    struct row **rows; /* sorted by name */
+    const struct shared_kind *kinds;
+    struct shared_row **rows; /* sorted by name */
     uint32_t count;
     struct write *writes;
     uint32_t write_count;
@@ -76,35 +70,6 @@ static struct wire_shared as_seen_by(const struct node_pool *pool, const struct 
 
 /* ---- the table ---- */
 
-static void free_row(struct row *row)
-{
-    if (row == NULL)
-        return;
-    sodium_memzero(row->body, row->record.body.size);
-    json_decref(row->value);
-    free(row);
-}
-
-/* Returns NULL if the body is not JSON, or if memory runs out. */
-static struct row *new_row(const struct wire_shared *record)
-{
-    size_t size = record->body.size;
-    struct row *row = calloc(1, sizeof(*row) + size);
-    if (row == NULL)
-        return NULL;
-    row->record = *record;
-    row->record.body = ppn_slice(row->body, size);
-    if (size == 0)
-        return row;
-    memcpy(row->body, record->body.data, size);
-    row->value = json_loadb((const char *)row->body + WIRE_SHARED_SALT_SIZE,
-                            size - WIRE_SHARED_SALT_SIZE, JSON_REJECT_DUPLICATES, NULL);
-    if (row->value != NULL)
-        return row;
-    free_row(row);
-    return NULL;
-}
-
 static uint32_t seek(const struct node_shared *shared, const char *name)
 {
     uint32_t at = 0;
@@ -113,14 +78,14 @@ static uint32_t seek(const struct node_shared *shared, const char *name)
     return at;
 }
 
-static struct row *find(const struct node_shared *shared, const char *name)
+static struct shared_row *find(const struct node_shared *shared, const char *name)
 {
     uint32_t at = seek(shared, name);
     return at < shared->count && strcmp(shared->rows[at]->record.name, name) == 0 ? shared->rows[at]
                                                                                   : NULL;
 }
 
-static bool is_higher(const struct wire_shared *record, const struct row *had)
+static bool is_higher(const struct wire_shared *record, const struct shared_row *had)
 {
     if (had == NULL)
         return true;
@@ -133,32 +98,32 @@ bool node_shared_lacks(const struct node_shared *shared, const struct wire_share
     return is_higher(record, find(shared, record->name));
 }
 
-static bool is_beyond_legacy(const struct node_shared *shared, const struct row *had)
+static bool is_beyond_legacy(const struct node_shared *shared, const struct shared_row *had)
 {
     return had != NULL ? had->beyond_legacy : shared->count >= WIRE_SHARED_LEGACY_NAMES_MAX;
 }
 
 /* Puts the row into the table, which then owns it. If the table is full, this frees the row and
  * returns false. */
-static bool put(struct node_shared *shared, struct row *row)
+static bool put(struct node_shared *shared, struct shared_row *row)
 {
     uint32_t at = seek(shared, row->record.name);
-    struct row *had = find(shared, row->record.name);
+    struct shared_row *had = find(shared, row->record.name);
     row->beyond_legacy = is_beyond_legacy(shared, had);
     if (had == NULL) {
         void *grown =
             shared->count < NODE_SHARED_NAMES_MAX
-                ? reallocarray((void *)shared->rows, shared->count + 1, sizeof(struct row *))
+                ? reallocarray((void *)shared->rows, shared->count + 1, sizeof(struct shared_row *))
                 : NULL;
         if (grown == NULL) {
-            free_row(row);
+            shared_row_free(row);
             return false;
         }
-        shared->rows = (struct row **)grown;
+        shared->rows = (struct shared_row **)grown;
         for (uint32_t i = shared->count++; i > at; i--)
             shared->rows[i] = shared->rows[i - 1];
     }
-    free_row(had);
+    shared_row_free(had);
     shared->rows[at] = row;
     os_defer(shared->pool->loop, &shared->changed);
     return true;
@@ -166,19 +131,19 @@ static bool put(struct node_shared *shared, struct row *row)
 
 const json_t *node_shared_get(const struct node_shared *shared, const char *name)
 {
-    const struct row *row = find(shared, name);
-    return row != NULL ? row->value : NULL;
+    const struct shared_row *row = find(shared, name);
+    return row != NULL ? row->version.value : NULL;
 }
 
 bool node_shared_next(const struct node_shared *shared, const char *prefix, uint32_t *cursor,
                       struct node_shared_entry *entry)
 {
     while (*cursor < shared->count) {
-        const struct row *row = shared->rows[(*cursor)++];
+        const struct shared_row *row = shared->rows[(*cursor)++];
         const struct wire_shared *record = &row->record;
         if (strncmp(record->name, prefix, strlen(prefix)) != 0 || wire_shared_removed(record))
             continue;
-        *entry = (struct node_shared_entry){record->name, row->value,
+        *entry = (struct node_shared_entry){record->name, row->version.value,
                                             record->for_all ? NODE_SHARED_ALL : NODE_SHARED_PRIVATE,
                                             record->signer, record->revision};
         return true;
@@ -251,7 +216,7 @@ static enum ppn_error check_capacity(const struct node_shared *shared, const cha
 /* ---- the disk ---- */
 
 /* Returns the newest local change of this name that is still being written, or NULL. */
-static const struct row *pending(const struct node_shared *shared, const char *name)
+static const struct shared_row *pending(const struct node_shared *shared, const char *name)
 {
     for (const struct write *at = shared->writes; at != NULL; at = at->next) {
         if (at->own != NULL && strcmp(at->name, name) == 0)
@@ -264,13 +229,13 @@ static void finish_set(struct write *write, enum ppn_error error)
 {
     struct node_shared *shared = write->shared;
     struct ppn_failure failure = {0};
-    struct row *had = find(shared, write->name);
+    struct shared_row *had = find(shared, write->name);
     if (error != PPN_OK) {
-        free_row(write->own);
+        shared_row_free(write->own);
         (void)!ppn_fail(&failure, error, "%s cannot write to its disk: %s", shared->pool->name,
                         ppn_error_text(error));
     } else if (!is_higher(&write->own->record, had)) {
-        free_row(write->own);
+        shared_row_free(write->own);
         had->unwritten = true;
         (void)!ppn_fail(&failure, PPN_ERROR_CONFLICT,
                         "another machine changed this setting at the same time; try again");
@@ -287,7 +252,7 @@ static void on_written(void *context, enum ppn_error error)
     struct write *write = context;
     struct node_shared *shared = write->shared;
     if (shared == NULL) {
-        free_row(write->own);
+        shared_row_free(write->own);
         free(write);
         return;
     }
@@ -309,7 +274,8 @@ static void on_written(void *context, enum ppn_error error)
 static struct write *submit(struct node_shared *shared, const struct wire_shared *record)
 {
     char key[PREFIX_SIZE + sizeof("~") + NODE_SHARED_NAME_MAX];
-    size_t capacity = record->body.size + WIRE_SHARED_RECORD_MAX - WIRE_SHARED_BODY_MAX;
+    size_t capacity = record->body.size + record->removal_history.size + WIRE_SHARED_RECORD_MAX -
+                      WIRE_SHARED_BODY_MAX;
     struct store_batch batch;
     struct write *write = shared->write_count < WRITES_MAX ? malloc(sizeof(*write)) : NULL;
     uint8_t *bytes = write != NULL ? malloc(capacity) : NULL;
@@ -340,7 +306,7 @@ static void rewrite(void *context)
 {
     struct node_shared *shared = context;
     for (uint32_t i = 0; i < shared->count; i++) {
-        struct row *row = shared->rows[i];
+        struct shared_row *row = shared->rows[i];
         if (!row->unwritten || pending(shared, row->record.name) != NULL)
             continue;
         if (submit(shared, &row->record) == NULL) {
@@ -360,7 +326,7 @@ static uint64_t revision_max(const struct node_pool *pool)
 
 static uint64_t next_revision(const struct node_shared *shared, const char *name)
 {
-    const struct row *before[] = {find(shared, name), pending(shared, name)};
+    const struct shared_row *before[] = {find(shared, name), pending(shared, name)};
     int64_t now = os_clock_wall().unix_ms;
     uint64_t revision = now > 0 && now >> (REVISION_BITS - 1) == 0 ? (uint64_t)now : 1;
     for (size_t i = 0; i < sizeof(before) / sizeof(before[0]); i++) {
@@ -370,23 +336,51 @@ static uint64_t next_revision(const struct node_shared *shared, const char *name
     return revision;
 }
 
-static struct row *sign(const struct node_shared *shared, struct wire_shared *record,
-                        const json_t *value, size_t size)
+static const struct shared_rules *rules_of(const struct node_shared *shared, const char *name)
 {
-    const struct node_pool *pool = shared->pool;
-    uint8_t *body = malloc(WIRE_SHARED_SALT_SIZE + size);
-    if (body == NULL)
+    return strcmp(name, SHARED_CONFLICTS_SETTING) == 0 ? &shared_conflicts_rules
+                                                       : shared_rules_of(shared->kinds, name);
+}
+
+static struct wire_shared next_record(const struct node_shared *shared, const char *name,
+                                      enum node_shared_audience audience)
+{
+    struct wire_shared record = {.revision = next_revision(shared, name),
+                                 .for_all = audience == NODE_SHARED_ALL,
+                                 .signer = shared->pool->identity.id};
+    (void)ppn_text_copy(record.name, sizeof(record.name), name);
+    return record;
+}
+
+/* The caller has read the table, but the change follows any that is still being written. Returns
+ * NULL if memory runs out. */
+static struct shared_row *sign_change(const struct node_shared *shared, struct wire_shared record,
+                                      const json_t *value)
+{
+    const struct shared_rules *rules = rules_of(shared, record.name);
+    if (rules->automatic)
+        return shared_row_sign(shared->pool, record,
+                               &(struct shared_version){.value = (json_t *)value});
+
+    const struct shared_row *head = pending(shared, record.name);
+    head = head != NULL ? head : find(shared, record.name);
+    struct shared_dot dot = shared_dot(&record.signer, record.revision);
+    struct shared_version changed;
+    if (!shared_change(rules, head != NULL ? &head->version : &(struct shared_version){},
+                       node_shared_get(shared, record.name), value, &dot, &changed))
         return NULL;
-    if (value != NULL) {
-        randombytes_buf(body, WIRE_SHARED_SALT_SIZE);
-        (void)json_dumpb(value, (char *)body + WIRE_SHARED_SALT_SIZE, size, JSON_COMPACT);
-        record->body = ppn_slice(body, WIRE_SHARED_SALT_SIZE + size);
-    }
-    wire_shared_sign(&pool->network, record, pool->identity.secret_key);
-    struct row *row = new_row(record);
-    sodium_memzero(body, WIRE_SHARED_SALT_SIZE + size);
-    free(body);
+
+    struct shared_row *row = shared_row_sign(shared->pool, record, &changed);
+    shared_version_free(&changed);
     return row;
+}
+
+/* Whether the caller edits a value whose removal is still being written. */
+static bool edits_removed(const struct node_shared *shared, const char *name, const json_t *value)
+{
+    const struct shared_row *waiting = pending(shared, name);
+    return rules_of(shared, name)->fields != NULL && value != NULL && waiting != NULL &&
+           waiting->version.value == NULL && node_shared_get(shared, name) != NULL;
 }
 
 enum ppn_error node_shared_set(struct node_shared *shared, const char *name, const json_t *value,
@@ -396,9 +390,7 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
     const struct node_pool *pool = shared->pool;
     PPN_ASSERT(wire_shared_name_valid(name));
     PPN_ASSERT(value == NULL || json_is_object(value) || json_is_array(value));
-    struct wire_shared record = {.revision = next_revision(shared, name),
-                                 .for_all = audience == NODE_SHARED_ALL,
-                                 .signer = pool->identity.id};
+    struct wire_shared record = next_record(shared, name, audience);
     size_t size = value != NULL ? json_dumpb(value, NULL, 0, JSON_COMPACT) : 0;
     if (!node_shared_trusted(pool, &pool->identity.id))
         return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
@@ -413,11 +405,13 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
     if (record.revision > revision_max(pool))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "a machine has blocked the setting %s; revoke that machine first", name);
-    (void)ppn_text_copy(record.name, sizeof(record.name), name);
-    struct row *row = sign(shared, &record, value, size);
+    if (edits_removed(shared, name, value))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "another request has just removed this setting; try again");
+    struct shared_row *row = sign_change(shared, record, value);
     struct write *write = row != NULL ? submit(shared, &row->record) : NULL;
     if (write == NULL) {
-        free_row(row);
+        shared_row_free(row);
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s cannot accept the setting now; try again",
                         pool->name);
     }
@@ -425,6 +419,41 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
     write->done = done;
     write->context = context;
     return PPN_OK;
+}
+
+bool node_shared_reencode(struct node_shared *shared, const char *name, const json_t *value)
+{
+    const struct node_pool *pool = shared->pool;
+    const struct shared_row *had = find(shared, name);
+    size_t size = json_dumpb(value, NULL, 0, JSON_COMPACT);
+    if (had == NULL || pending(shared, name) != NULL || size > NODE_SHARED_VALUE_MAX ||
+        !node_shared_trusted(pool, &pool->identity.id) ||
+        had->record.revision >= revision_max(pool))
+        return false;
+
+    struct wire_shared record = {.revision = had->record.revision + 1,
+                                 .for_all = had->record.for_all,
+                                 .signer = pool->identity.id};
+    memcpy(record.name, had->record.name, sizeof(record.name));
+    /* The history stays the same, because this is not a change that could conflict with another. */
+    struct shared_row *row = shared_row_sign(
+        pool, record, &(struct shared_version){(json_t *)value, had->version.history});
+    struct write *write = row != NULL ? submit(shared, &row->record) : NULL;
+    if (write == NULL)
+        shared_row_free(row);
+    else
+        write->own = row;
+    return write != NULL;
+}
+
+bool node_shared_is_written(const struct node_shared *shared, const char *name)
+{
+    const struct shared_row *row = find(shared, name);
+    for (const struct write *at = shared->writes; at != NULL; at = at->next) {
+        if (strcmp(at->name, name) == 0)
+            return false;
+    }
+    return row == NULL || !row->unwritten;
 }
 
 void node_shared_forget(struct node_shared *shared, const void *context)
@@ -445,14 +474,106 @@ bool node_shared_record(const struct node_shared *shared, uint32_t index,
     return index < shared->count;
 }
 
-static const char *learn(struct node_shared *shared, const struct wire_shared *record)
+/* Uses the row at once, and writes it later. Takes ownership of it. Returns why that failed, or
+ * NULL. */
+static const char *learn(struct node_shared *shared, struct shared_row *row)
 {
-    struct row *row = new_row(record);
     if (row == NULL)
         return "its value is not JSON";
     row->unwritten = true;
     os_timer_after(&shared->rewrite, ppn_ms(0));
     return put(shared, row) ? NULL : "there are too many settings";
+}
+
+/* Like a merge, the note takes effect even if the disk is full. It waits for the disk only if it
+ * has to follow a dismissal that does. */
+static void report_conflict(struct node_shared *shared, const struct shared_conflict *conflict)
+{
+    static const char name[] = SHARED_CONFLICTS_SETTING;
+    struct wire_shared record = next_record(shared, name, NODE_SHARED_PRIVATE);
+    json_auto_t *notes = shared_conflicts_add(node_shared_get(shared, name), conflict);
+    bool noted =
+        notes != NULL && record.revision <= revision_max(shared->pool) &&
+        (pending(shared, name) != NULL
+             ? node_shared_set(shared, name, notes, NODE_SHARED_PRIVATE, NULL, NULL, NULL) == PPN_OK
+             : learn(shared, sign_change(shared, record, notes)) == NULL);
+    ppn_log(PPN_LOG_WARN, "setting-conflict", "name=%s reported=%s", conflict->name,
+            noted ? "yes" : "no");
+}
+
+/* A value is public only if every record that it comes from was. */
+static bool is_for_all(const json_t *merged, const struct shared_row *a, const struct shared_row *b)
+{
+    bool is_a = json_equal(merged, a->version.value), is_b = json_equal(merged, b->version.value);
+    return is_a != is_b ? (is_a ? a : b)->record.for_all : a->record.for_all && b->record.for_all;
+}
+
+/* Replaces the row of the table, which is one of the two, with their merge. */
+static const char *merge(struct node_shared *shared, const struct shared_row *higher,
+                         const struct shared_row *lower)
+{
+    struct wire_shared record = next_record(shared, higher->record.name, NODE_SHARED_PRIVATE);
+    const struct shared_rules *rules = rules_of(shared, record.name);
+    struct shared_version merged;
+    json_auto_t *titles = NULL;
+    if (record.revision <= higher->record.revision)
+        record.revision = higher->record.revision + 1;
+    if (record.revision > revision_max(shared->pool))
+        return "its revision is too high for a merge";
+    if (!shared_merge(rules, &higher->version, &lower->version, &merged, &titles))
+        return "there is no memory to merge it";
+
+    record.for_all = is_for_all(merged.value, higher, lower);
+    struct shared_row *row = shared_row_sign(shared->pool, record, &merged);
+    if (row != NULL && titles != NULL)
+        report_conflict(shared, &(struct shared_conflict){record.name, rules, &higher->version,
+                                                          &lower->version, &merged, titles});
+    shared_version_free(&merged);
+    return row != NULL ? learn(shared, row) : "the merged value is too large";
+}
+
+/* Whether keeping only the higher row would lose a change. A withheld row has no history. Of two
+ * removals nothing but the history could be lost, so the lower one matters only if it has one. */
+static bool needs_merge(const struct node_shared *shared, const struct shared_row *higher,
+                        const struct shared_row *lower)
+{
+    const struct shared_rules *rules = rules_of(shared, higher->record.name);
+    bool nothing_to_lose = wire_shared_removed(&higher->record) &&
+                           wire_shared_removed(&lower->record) &&
+                           lower->record.removal_history.size == 0;
+    return !rules->automatic && higher->version.history != NULL && !nothing_to_lose &&
+           !shared_includes(rules, &higher->version, &lower->version);
+}
+
+bool node_shared_would_lose(const struct node_shared *shared, const struct ppn_node_id *sender,
+                            const struct wire_shared *record, struct wire_shared *own)
+{
+    const struct node_pool *pool = shared->pool;
+    const struct shared_row *had = find(shared, record->name);
+    if (had == NULL || !is_higher(record, had) || node_shared_trusted(pool, &pool->identity.id) ||
+        !node_shared_trusted(pool, sender))
+        return false;
+
+    struct shared_row *row = shared_row_new(record);
+    bool loses = row != NULL && needs_merge(shared, row, had);
+    shared_row_free(row);
+    *own = had->record;
+    return loses;
+}
+
+/* Keeps the higher of this record and the table's, or their merge. */
+static const char *adopt(struct node_shared *shared, const struct wire_shared *record, bool merges)
+{
+    struct shared_row *row = shared_row_new(record), *had = find(shared, record->name);
+    bool is_newer = is_higher(record, had);
+    const struct shared_row *higher = is_newer ? row : had, *lower = is_newer ? had : row;
+    merges = merges && row != NULL && had != NULL && needs_merge(shared, higher, lower);
+    if (is_newer && !merges)
+        return learn(shared, row);
+
+    const char *why = merges ? merge(shared, higher, lower) : NULL;
+    shared_row_free(row);
+    return why;
 }
 
 const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,
@@ -465,7 +586,13 @@ const char *node_shared_take(struct node_shared *shared, const struct ppn_node_i
      * stripping the value. */
     if (entitled && record->body.size == 0 && !wire_shared_removed(record))
         return NULL;
-    if (!node_shared_lacks(shared, &seen))
+    bool merges =
+        node_shared_trusted(pool, &pool->identity.id) && !rules_of(shared, record->name)->automatic;
+    if (!merges && !node_shared_lacks(shared, &seen))
+        return NULL;
+    /* A merge must not include a change that may still fail. The members compare their records
+     * again once that change is on the disk. */
+    if (merges && pending(shared, record->name) != NULL)
         return NULL;
     /* A trusted sender is enough, because it accepted the record while the signer was still
      * trusted. */
@@ -475,7 +602,7 @@ const char *node_shared_take(struct node_shared *shared, const struct ppn_node_i
         return "its revision is too high";
     if (!wire_shared_signed(&pool->network, record))
         return "its signature is wrong";
-    return learn(shared, &seen);
+    return adopt(shared, &seen, merges);
 }
 
 void node_shared_members(struct node_shared *shared)
@@ -490,7 +617,7 @@ void node_shared_members(struct node_shared *shared)
     for (uint32_t i = 0; i < shared->count; i++) {
         struct wire_shared seen = as_seen_by(pool, &self.id, &shared->rows[i]->record);
         if (seen.body.size != shared->rows[i]->record.body.size)
-            (void)learn(shared, &seen);
+            (void)learn(shared, shared_row_new(&seen));
     }
 }
 
@@ -556,19 +683,20 @@ static bool load(void *context, struct ppn_slice key, struct ppn_slice value, en
     bool sound = error == PPN_OK && wire_shared_decode(value, &record) == PPN_OK;
     if (sound && !node_shared_lacks(context, &record))
         return true; /* the name is stored under both of its keys */
-    struct row *row = sound ? new_row(&record) : NULL;
+    struct shared_row *row = sound ? shared_row_new(&record) : NULL;
     if (row == NULL || !put(context, row))
         ppn_log(PPN_LOG_WARN, "setting-unreadable", "text=\"other members will send it again\"");
     return true;
 }
 
-enum ppn_error node_shared_open(const struct node_pool *pool, struct node_shared **out,
-                                struct ppn_failure *failure)
+enum ppn_error node_shared_open(const struct node_pool *pool, const struct shared_kind *kinds,
+                                struct node_shared **out, struct ppn_failure *failure)
 {
     struct node_shared *shared = calloc(1, sizeof(*shared));
     if (shared == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     shared->pool = pool;
+    shared->kinds = kinds;
     os_closure_init(&shared->changed, tell_changed, shared);
     os_timer_init(&shared->rewrite, pool->loop, rewrite, shared);
     enum ppn_error error =
@@ -592,7 +720,7 @@ void node_shared_close(struct node_shared *shared)
     os_timer_stop(&shared->rewrite);
     os_defer_cancel(shared->pool->loop, &shared->changed);
     for (uint32_t i = 0; i < shared->count; i++)
-        free_row(shared->rows[i]);
+        shared_row_free(shared->rows[i]);
     free((void *)shared->rows);
     free(shared);
 }

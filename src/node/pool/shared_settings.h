@@ -14,14 +14,18 @@
  * Invariants:
  *   1. Only a trusted member signs a record.
  *   2. The value of a private record is sent only to trusted members.
- *   3. A record is on its signer's disk before anyone sees it, including the signer.
+ *   3. A change is on its signer's disk before anyone sees it, including the signer.
  *   4. Members that can reach each other, even indirectly, eventually have the same records.
+ *   5. A trusted member never drops a record for one that does not include its changes. It signs
+ *      their merge instead (shared/core/shared_merge.h), by the rules in daemon/shared_kinds.c.
  *
  *   failure                          result
  *   the signer's disk is full        the set fails, and nothing has changed
  *   the disk is full at a receiver   it uses the record, and writes it when there is space
  *   a member is off or cut off       it gets the records when it meets any member that has them
- *   two members set one name         the later one by their clocks wins; nothing is merged
+ *   two members set one name         the changes are merged, and a conflict becomes a problem
+ *   a member dies while it merges    its disk still has its own record, so it merges again
+ *   a member runs 0.6.0              its records have no history, and replace all earlier changes
  *   a stored record is damaged       it is skipped, and other members send it again
  *   the signer is revoked            its records stay; a trusted member can replace them
  *   a member runs 0.2.0              it has no settings, and passes none on
@@ -36,6 +40,7 @@
 
 struct node_pool;
 struct node_shared;
+struct shared_kind;
 
 enum {
     NODE_SHARED_NAME_MAX = WIRE_SHARED_NAME_MAX,   /* characters from [a-z0-9./-] */
@@ -64,9 +69,9 @@ struct node_shared_entry {
     uint64_t revision;
 };
 
-/* Loads the stored records. */
-enum ppn_error node_shared_open(const struct node_pool *pool, struct node_shared **shared,
-                                struct ppn_failure *failure) PPN_CHECK;
+/* Loads the stored records. `kinds` says how settings are merged, and is borrowed. */
+enum ppn_error node_shared_open(const struct node_pool *pool, const struct shared_kind *kinds,
+                                struct node_shared **shared, struct ppn_failure *failure) PPN_CHECK;
 /* Pending callbacks are no longer called. NULL is allowed. */
 void node_shared_close(struct node_shared *shared);
 
@@ -95,12 +100,18 @@ const struct ppn_node_id *node_shared_legacy_member(const struct node_shared *sh
 typedef void node_shared_done_fn(void *context, const struct ppn_failure *failure);
 
 /* `value` is an object or an array, and is copied. NULL removes the setting. Readers see the old
- * value until `done`, which may be NULL, is called. If there are several calls, the last call wins.
- * Fails with UNAUTHORIZED (this node is not trusted), TOO_BIG, FULL or BUSY, and `done` is then not
- * called. */
+ * value until `done`, which may be NULL, is called. If there are several calls, the last call wins,
+ * or the last one that changed a field if the setting is merged by field. Fails with UNAUTHORIZED
+ * (this node is not trusted), TOO_BIG, FULL, CONFLICT or BUSY, and `done` is then not called. */
 enum ppn_error node_shared_set(struct node_shared *shared, const char *name, const json_t *value,
                                enum node_shared_audience audience, node_shared_done_fn *done,
                                void *context, struct ppn_failure *failure) PPN_CHECK;
+/* Replaces a setting with another form of the same value. The new record is only one revision
+ * higher, so it loses against every change or removal that this node has not seen yet. Returns false
+ * if it cannot be written now. */
+bool node_shared_reencode(struct node_shared *shared, const char *name, const json_t *value);
+/* Whether this node's disk has the setting's current record, which may be a removal. */
+bool node_shared_is_written(const struct node_shared *shared, const char *name);
 /* Cancels the callbacks with this context. Their writes continue. */
 void node_shared_forget(struct node_shared *shared, const void *context);
 
@@ -125,6 +136,10 @@ bool node_shared_record(const struct node_shared *shared, uint32_t index,
 bool node_shared_lacks(const struct node_shared *shared, const struct wire_shared *record);
 void node_shared_note_legacy(struct node_shared *shared, const struct ppn_node_id *member,
                              bool legacy);
+/* Whether accepting `record` would lose a change, because this member is not trusted to merge.
+ * `own` is then the record to send to the sender first, which merges the two. */
+bool node_shared_would_lose(const struct node_shared *shared, const struct ppn_node_id *sender,
+                            const struct wire_shared *record, struct wire_shared *own);
 /* Accepts a record from a member. Returns why it was refused, or NULL if it was accepted or not
  * needed. */
 const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,

@@ -5,6 +5,7 @@
 
 #include "../admission/fixture.h"
 #include "base/random.h"
+#include "daemon/shared_kinds.h"
 #include "node/membership/shared_sync.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
@@ -110,7 +111,8 @@ static void start(struct machine *machine)
 {
     struct store_config store = {.directory = machine->directory};
     cr_assert_eq(store_open(loop, &store, &machine->pool.store, NULL), PPN_OK);
-    cr_assert_eq(node_shared_open(&machine->pool, &machine->shared, NULL), PPN_OK);
+    cr_assert_eq(node_shared_open(&machine->pool, node_shared_kinds, &machine->shared, NULL),
+                 PPN_OK);
     machine->sync = node_shared_sync_open(&machine->pool, (void *)machine, machine->shared);
 }
 
@@ -312,7 +314,7 @@ Test(shared, a_full_pool_has_space_for_its_own_settings_and_then_for_blocks)
     stop(&machines[ANT]);
     start(&machines[ANT]);
     machines[BEE].off = false;
-    for (int i = 0; i < 8; i++)
+    for (int i = 0; i < 16; i++)
         meet(BEE, ANT);
     cr_expect_eq(node_shared_count(machines[BEE].shared), 3585);
     cr_expect_str_eq(get(BEE, "blocked-device/a"), "lost");
@@ -332,4 +334,142 @@ Test(shared, an_older_member_keeps_its_reserve_until_it_is_upgraded)
     machines[BEE].off = false;
     meet(BEE, ANT);
     cr_expect_eq(set(ANT, "person/a", "new", NODE_SHARED_ALL), PPN_OK);
+}
+
+/* ---- concurrent changes ---- */
+
+static void begin_edit(uint32_t machine, const char *key, const char *text)
+{
+    const json_t *read = node_shared_get(machines[machine].shared, "person/1");
+    json_auto_t *value =
+        read != NULL ? json_deep_copy(read) : json_pack("{s[] s[]}", "vms", "operate");
+    json_object_set_new(value, key, json_loads(text, JSON_DECODE_ANY, NULL));
+    cr_assert_eq(node_shared_set(machines[machine].shared, "person/1", value, NODE_SHARED_ALL, NULL,
+                                 NULL, NULL),
+                 PPN_OK);
+}
+
+static void edit(uint32_t machine, const char *key, const char *text)
+{
+    begin_edit(machine, key, text);
+    quiesce();
+}
+
+static bool has_person(uint32_t machine, const char *text)
+{
+    json_auto_t *expected = json_loads(text, 0, NULL);
+    return json_equal(node_shared_get(machines[machine].shared, "person/1"), expected);
+}
+
+static size_t conflicts(uint32_t machine)
+{
+    return json_object_size(node_shared_get(machines[machine].shared, "conflicts"));
+}
+
+static void only_on(uint32_t a, uint32_t b)
+{
+    for (uint32_t i = 0; i < MACHINES; i++)
+        machines[i].off = i != a && i != b;
+}
+
+#define MERGED "{\"name\":\"Anna\",\"vms\":[],\"operate\":[]}"
+
+Test(shared, a_rented_machine_carries_a_change_between_machines_that_are_never_on_together)
+{
+    edit(ANT, "vms", "[\"payroll\"]");
+    only_on(ANT, RENTED);
+    edit(ANT, "vms", "[]");
+    only_on(BEE, BEE);
+    edit(BEE, "name", "\"Ann\"");
+    edit(BEE, "name", "\"Anna\"");
+    only_on(BEE, RENTED);
+    meet(BEE, RENTED);
+    cr_expect(has_person(BEE, MERGED) && has_person(RENTED, MERGED));
+    only_on(ANT, RENTED);
+    meet(ANT, RENTED);
+    cr_expect(has_person(ANT, MERGED));
+    cr_expect_eq(conflicts(ANT) + conflicts(BEE), 0);
+}
+
+Test(shared, a_removal_is_reported_only_if_it_missed_a_change_and_survives_a_restart)
+{
+    edit(ANT, "name", "\"Bob\"");
+    only_on(ANT, ANT);
+    edit(ANT, "vms", "[\"wiki\"]");
+    cr_assert_eq(set(ANT, "person/1", NULL, NODE_SHARED_ALL), PPN_OK);
+    stop(&machines[ANT]);
+    start(&machines[ANT]);
+    only_on(BEE, BEE);
+    edit(BEE, "vms", "[\"payroll\"]");
+    only_on(ANT, CAT);
+    meet(ANT, CAT);
+    cr_expect_eq(conflicts(ANT) + conflicts(CAT), 0);
+
+    only_on(BEE, CAT);
+    meet(BEE, CAT);
+    stop(&machines[BEE]);
+    start(&machines[BEE]);
+    cr_expect_null(node_shared_get(machines[BEE].shared, "person/1"));
+    cr_expect(conflicts(BEE) == 1 && conflicts(CAT) == 1);
+}
+
+Test(shared, changes_that_wait_for_the_disk_lose_nothing)
+{
+    edit(ANT, "vms", "[\"payroll\"]");
+    begin_edit(ANT, "vms", "[]");
+    begin_edit(ANT, "name", "\"Anna\"");
+    begin_edit(BEE, "operate", "[]");
+    quiesce();
+    meet(ANT, BEE);
+    cr_expect(has_person(ANT, MERGED) && has_person(BEE, MERGED));
+
+    json_auto_t *read = json_deep_copy(node_shared_get(machines[ANT].shared, "person/1"));
+    struct node_shared *shared = machines[ANT].shared;
+    cr_assert_eq(node_shared_set(shared, "person/1", NULL, NODE_SHARED_ALL, NULL, NULL, NULL),
+                 PPN_OK);
+    cr_expect_eq(node_shared_set(shared, "person/1", read, NODE_SHARED_ALL, NULL, NULL, NULL),
+                 PPN_ERROR_CONFLICT);
+}
+
+Test(shared, a_merge_never_publishes_a_private_value)
+{
+    only_on(ANT, ANT);
+    cr_assert_eq(set(ANT, "alerts/mail", "open", NODE_SHARED_ALL), PPN_OK);
+    only_on(BEE, BEE);
+    cr_assert_eq(set(BEE, "alerts/mail", "hush", NODE_SHARED_PRIVATE), PPN_OK);
+    cr_assert_eq(set(BEE, "alerts/mail", "hush", NODE_SHARED_PRIVATE), PPN_OK);
+    machines[ANT].off = machines[RENTED].off = false;
+    meet(ANT, BEE);
+    cr_expect_str_eq(get(ANT, "alerts/mail"), "hush");
+    cr_expect_eq(conflicts(BEE), 1);
+    cr_expect_not(machines[RENTED].saw_secret);
+}
+
+Test(shared, a_new_form_of_a_value_yields_to_a_change_without_a_conflict)
+{
+    json_auto_t *encrypted = json_pack("[s]", "encrypted");
+    cr_assert_eq(set(ANT, "backup-place/1", "clear", NODE_SHARED_PRIVATE), PPN_OK);
+    only_on(BEE, BEE);
+    cr_assert_eq(set(BEE, "backup-place/1", NULL, NODE_SHARED_PRIVATE), PPN_OK);
+    only_on(ANT, CAT);
+    cr_assert(node_shared_reencode(machines[ANT].shared, "backup-place/1", encrypted));
+    cr_expect_not(node_shared_is_written(machines[ANT].shared, "backup-place/1"));
+    quiesce();
+    cr_expect_str_eq(get(CAT, "backup-place/1"), "encrypted");
+
+    only_on(BEE, CAT);
+    meet(BEE, CAT);
+    cr_expect_str_eq(get(CAT, "backup-place/1"), "none");
+    cr_expect_eq(conflicts(BEE) + conflicts(CAT), 0);
+}
+
+Test(shared, the_history_of_a_removal_cannot_be_forged)
+{
+    struct wire_shared record;
+    cr_assert_eq(set(ANT, "person/1", NULL, NODE_SHARED_ALL), PPN_OK);
+    cr_assert(
+        node_shared_record(machines[ANT].shared, 0, &machines[BEE].pool.identity.id, &record));
+    cr_expect(wire_shared_signed(&machines[ANT].pool.network, &record));
+    record.removal_history.size--;
+    cr_expect_not(wire_shared_signed(&machines[ANT].pool.network, &record));
 }

@@ -13,6 +13,7 @@ import { RightsDialog } from "../screens/machines/RightsDialog.tsx";
 import { SelftestDialog } from "../screens/machines/SelftestDialog.tsx";
 import { FailoverDialog } from "../screens/machines/FailoverDialog.tsx";
 import { UnlockDialog } from "../screens/machines/UnlockDialog.tsx";
+import { DismissConflict } from "../screens/problems/DismissConflict.tsx";
 import { TimeZoneDialog } from "../screens/settings/TimeZone.tsx";
 import { StartAnyway, StartFromReplica } from "../screens/vm/Corrupt.tsx";
 import { CreateReplicas } from "../screens/vm/CreateReplicas.tsx";
@@ -53,6 +54,7 @@ function Opened({ opening }: { opening: Opening }) {
   if (dialog === "invite") return <InviteDialog onClose={onClose} />;
   if (dialog === "selftest") return <SelftestDialog onClose={onClose} />;
   if (dialog === "time-zone") return <TimeZoneDialog onClose={onClose} />;
+  if (dialog === "dismiss-conflict") return <DismissConflict problem={problem} onClose={onClose} />;
   if (dialog === "unlock-disk") {
     const { words = "", cause } = problem?.values ?? {};
     return <LockedDiskDialog node={subject} words={words} cause={cause} onClose={onClose} />;

@@ -9,6 +9,7 @@ import { href } from "./route.ts";
 export type DialogName =
   | "address"
   | "admit"
+  | "dismiss-conflict"
   | "drain"
   | "grow-disk"
   | "invite"
@@ -256,6 +257,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "test-alerts": link("Test the channel", "settings", "alerts"),
   "add-alerts": link("Set up alerts", "settings", "alerts"),
   "set-time-zone": { button: "Use this device’s time zone", dialog: "time-zone", right: "operate" },
+  "dismiss-conflict": { button: "Dismiss", dialog: "dismiss-conflict", right: "own" },
   "open-page": NONE,
   "open-page-as-root": NONE,
 

@@ -141,6 +141,7 @@ const MACHINES = {
 };
 
 const ACCESS = {
+  "dismiss conflict": "dismiss the warning about conflicting changes",
   "add person": "add {subject:a person} to People",
   "change person": "change the name or access of {subject:a person}",
   "remove person": "remove {subject:a person} from People",

@@ -46,6 +46,7 @@ export const UNKNOWN: Partial<Record<string, string>> = {
   rule: "traffic to the relay’s ports",
   vm: "a VM",
   vms: "its VMs",
+  what: "a setting",
   zone: "the pool’s time zone",
 };
 
@@ -95,6 +96,7 @@ function valueOf(key: string, { subject, values }: Problem, pool: Pool): string 
   }
 
   const value = values[key];
+  if (Array.isArray(value)) return list(value.map(String));
   if (typeof value === "string") return key === "vm" ? vmName(value) : value;
   return typeof value === "number" ? String(value) : undefined;
 }

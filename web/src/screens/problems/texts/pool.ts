@@ -27,6 +27,25 @@ export const POOL: Texts = {
     title: "The pool has no time zone",
     says: "Machines with PPN OS use UTC, so nightly backups and updates may run during your working day.",
   },
+  "settings-conflict": {
+    title: "Two changes to {what} conflicted",
+    says: "PPN kept the safer choice[ for the {fields}], so check the result and change it again if you need to.",
+    more: "The changes were made on machines that could not reach each other[ ({nodes})]. The choice that grants less access or deletes less wins. If neither does, the later one wins.",
+    cases: [
+      {
+        when: { is: ["kept", "removal"] },
+        title: "A change to {what} was discarded",
+        says: "It had been removed on another machine, and stays removed.",
+        more: "This happened on machines that could not reach each other[ ({nodes})]. If the removal was a mistake, set it up again.",
+      },
+      {
+        when: { is: ["kept", "change"] },
+        title: "The removal of {what} was undone",
+        says: "It was changed on another machine in the meantime, so remove it again if you no longer need it.",
+        more: "This happened on machines that could not reach each other[ ({nodes})].",
+      },
+    ],
+  },
   "settings-limit": {
     title: "The pool is close to its settings limit",
     says: "At the limit[ of {limit} settings], you can no longer add people, notes or alert channels.",

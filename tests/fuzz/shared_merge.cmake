@@ -1,0 +1,1 @@
+ppn_fuzz(shared_merge SOURCES shared_merge.c LINK ppn_node)
