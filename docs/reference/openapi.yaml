@@ -1135,6 +1135,27 @@ paths:
             application/json:
               schema: { type: object, required: [schema, node], properties: { schema: { type: integer, enum: [1] }, node: { $ref: '#/components/schemas/Member' } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/router:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: accept_router
+      x-from: members
+      summary: Accepts the router that a machine is behind now
+      description: |
+        The machine then offers its VMs' LAN interfaces and its published ports to that network, and so do the pool's
+        other machines there. Refused for a rented machine. Requires the `routers` feature.
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: refuse_router
+      x-from: members
+      summary: Refuses the router that a machine is behind now
+      description: The machine forgets this router, and does not accept it automatically. Requires the `routers` feature.
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/address:
     parameters:
       - { $ref: '#/components/parameters/who' }
@@ -1421,6 +1442,7 @@ paths:
                 lan: { type: boolean, description: Add or remove the LAN interface at the next start. Requires the `lan-changes` feature }
                 mac: { type: string, description: 'The MAC address of the LAN interface, which implies `lan`, or "" for an automatic one. The request fails with `conflict` if the address is in use' }
                 vlan: { $ref: '#/components/schemas/Vlan' }
+                vlan_tags: { $ref: '#/components/schemas/VlanTags' }
                 naming: { type: object, additionalProperties: true, description: A signature added by the node that receives the request. Clients should omit it }
             example: { memory_bytes: 4294967296 }
       responses:
@@ -5210,6 +5232,7 @@ components:
         mac: { type: string, description: "The MAC address of that interface, which implies `lan`. The request fails with `conflict` if the address is in use" }
         vlan: { $ref: '#/components/schemas/Vlan' }
         allow_rented: { type: boolean, description: "Allow PPN to choose a rented machine. Otherwise it does so only if `node` names one, or the pool has no others. It also makes `any` the default of `copy`" }
+        vlan_tags: { $ref: '#/components/schemas/VlanTags' }
         wait_ready: { type: boolean, description: "Wait for the first boot to finish. The request fails if, in the meantime, the VM reports a `problem`, stops or is removed, or its node is lost" }
     Tags:
       type: array
@@ -5229,6 +5252,7 @@ components:
     NoInternet: { type: boolean, description: "The VM cannot reach the internet or resolve its names, apart from what `outbound` lists. Implies `private`, and cannot be combined with `lan`. Requires the `firewall` feature" }
     OutboundRouter: { type: string, description: "The router of the LAN on which `outbound` applies, as `ADDRESS@MAC`. The VM's machine sets it with the first rule. In a change, an empty string selects the router that this machine has now" }
     Vlan: { type: integer, minimum: 0, maximum: 4094, description: "The VLAN of the LAN interface, which implies `lan`, or 0 for the untagged LAN. A change takes effect at the next start, and `lan: false` also removes the VLAN. The VM runs only on wired machines whose `vlans` contain it. Requires the `vlan` feature" }
+    VlanTags: { type: string, enum: [unset, drop, pass], description: "What happens to frames that a guest on the untagged LAN tags itself. `drop` is the default for a new LAN interface, and is also set by any request that has `vlan` without this field. `pass` implies `lan`, and needs `vlan` to be 0. `unset` means that there is no LAN interface, or that an older release added it, in which case the tags pass. A change takes effect immediately, and requires the `routers` feature" }
     Vlans: { type: array, maxItems: 12, items: { type: integer, minimum: 1, maximum: 4094 }, description: "The VLANs that the owner has declared for a machine's Ethernet cable. They count only while its `link` is `cable`, and are stored as its label `vlans`. Answers are sorted, and omit the field if the machine does not have the `vlan` feature" }
     CpuProfile:
       type: string
@@ -5580,9 +5604,10 @@ components:
             release: { type: string, description: The first 16 digits of the release's SHA-256 }
             packages_unix_ms: { type: integer, description: The date on which the release's Debian packages were fetched }
         vcpus_per_cpu: { type: integer, description: The total number of vCPUs that the node's VMs may have per host CPU }
-        features: { type: array, items: { type: string }, description: "The features that the node's version supports: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan, sync, feed, backup-verification, recovery, recovery-points, scrub, lan-changes, rescue, thin-disks, tags, data-disks, cpu-profiles, windows-devices, selftest, priority, io-limits, min-memory, firewall, vlan" }
+        features: { type: array, items: { type: string }, description: "The features that the node's version supports: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan, sync, feed, backup-verification, recovery, recovery-points, scrub, lan-changes, rescue, thin-disks, tags, data-disks, cpu-profiles, windows-devices, selftest, priority, io-limits, min-memory, firewall, vlan, routers" }
         ovmf: { type: boolean, description: The UEFI firmware is installed }
         swtpm: { type: boolean, description: Whether swtpm is installed. VMs with a TPM require it }
+        router: { type: string, enum: [known, assumed, waiting, unknown], description: "Whether the pool knows the machine's router. `assumed` and `waiting` mean that no router answers. While it is `waiting` or `unknown`, the machine connects no LAN interface and answers for no published port. Omitted for a rented machine, and for one without the `routers` feature" }
         clear_swap: { type: boolean, description: "The node has unencrypted swap, so it cannot run encrypted VMs" }
         cpus: { type: integer }
         memory_total_bytes: { type: integer }
@@ -5805,6 +5830,7 @@ components:
         lan: { type: boolean }
         mac: { type: string, description: "The chosen MAC address, if any. `lan_mac` is the one that the VM has now" }
         vlan: { $ref: '#/components/schemas/Vlan' }
+        vlan_tags: { $ref: '#/components/schemas/VlanTags' }
         rescue: { type: boolean, description: The VM boots from its first CD }
         user: { type: string }
         pending:

@@ -114,6 +114,8 @@ static void add_load(struct maker *m, const struct ppn_load *load)
     add_bool(m, "ovmf", load->ovmf);
     add_bool(m, "swtpm", load->swtpm);
     add_bool(m, "clear_swap", load->clear_swap);
+    if (load->router != PPN_ROUTER_UNREPORTED)
+        add_text(m, "router", ppn_router_state_words[load->router]);
     if (load->admin_key)
         add_bool(m, "admin_key", true);
 }

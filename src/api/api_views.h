@@ -73,6 +73,7 @@ struct api_port_view {
     uint32_t address_count;
     uint8_t addresses[PPN_ENDPOINTS_MAX][16]; /* where people find it */
     const char *problem;                      /* why it does not answer, or NULL */
+    const char *withheld_by; /* the node that would answer behind a known router, or NULL */
     struct ppn_advice problem_advice;
 };
 

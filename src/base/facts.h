@@ -146,6 +146,24 @@ static inline uint32_t ppn_vcpus_per_cpu(const struct ppn_profile *profile)
     return profile->vcpus_per_cpu != 0 ? profile->vcpus_per_cpu : PPN_VCPUS_PER_CPU;
 }
 
+/* Whether the pool knows the router of a machine (address/core/routers.h). The values are sent to
+ * other nodes, in three bits. */
+enum ppn_router_state {
+    PPN_ROUTER_UNREPORTED, /* the machine is rented, or runs an older release */
+    PPN_ROUTER_KNOWN,
+    PPN_ROUTER_ASSUMED, /* no router answers, but the machine has not left its network */
+    PPN_ROUTER_WAITING, /* no router answers, and the machine could be anywhere */
+    PPN_ROUTER_UNKNOWN
+};
+
+extern const char *const ppn_router_state_words[];
+
+/* Whether such a machine keeps its VMs' LAN interfaces and its published ports closed. */
+static inline bool ppn_router_closes(enum ppn_router_state state)
+{
+    return state == PPN_ROUTER_WAITING || state == PPN_ROUTER_UNKNOWN;
+}
+
 struct ppn_load {
     uint64_t memory_available_bytes; /* MemAvailable; only used to exclude a node */
     uint64_t memory_reserved_bytes;  /* promised to VMs and to prepared requests, with overhead */
@@ -169,4 +187,5 @@ struct ppn_load {
     uint32_t damaged_image; /* the first four bytes of the hash of a damaged image; 0: none */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
     struct ppn_space space;
+    enum ppn_router_state router;
 };

@@ -64,6 +64,7 @@ static const struct words {
     {"min-memory", "give a VM a minimum memory size"},
     {"firewall", "handle VMs with --outbound or --no-internet"},
     {"vlan", "handle VLANs"},
+    {"routers", "check its router, or drop the VLAN tags of a guest"},
 };
 
 enum { FEATURE_COUNT = sizeof(words) / sizeof(words[0]) };

@@ -87,6 +87,7 @@ enum { PPN_FEATURES_MAX = 127 }; /* the bits that a profile carries (wire/facts.
 #define PPN_FEATURE_MIN_MEMORY          PPN_FEATURE(54) /* it shrinks guests for a failover */
 #define PPN_FEATURE_FIREWALL            PPN_FEATURE(55) /* it enforces --outbound and --no-internet */
 #define PPN_FEATURE_VLAN                PPN_FEATURE(56) /* it connects a VM to a VLAN */
+#define PPN_FEATURE_ROUTERS             PPN_FEATURE(57) /* it offers services only behind known routers */
 
 /* Features that first ship in the same release may share a bit. Never add an alias of a bit that has
  * been released, because the nodes of that release would claim the new feature. */
@@ -97,6 +98,7 @@ enum { PPN_FEATURES_MAX = 127 }; /* the bits that a profile carries (wire/facts.
 #define PPN_FEATURE_TEST_OVERLAYS       PPN_FEATURE_BACKUP_VERIFICATION /* its restore tests boot from an overlay */
 #define PPN_FEATURE_BACKUP_VIEWS        PPN_FEATURE_SELFTEST            /* it reads --as-of, and announces the backups that it expires */
 #define PPN_FEATURE_VPN_RELAY           PPN_FEATURE_SCRUB               /* it relays the VPN, or serves it through a relay */
+#define PPN_FEATURE_VLAN_TAGS           PPN_FEATURE_ROUTERS             /* it drops a guest's own VLAN tags */
 /* clang-format on */
 
 /* A node must have these even to store a replica or a backup of a VM that needs them. */
@@ -108,7 +110,7 @@ enum { PPN_FEATURES_MAX = 127 }; /* the bits that a profile carries (wire/facts.
 #define PPN_FEATURES_OF_TUNING                                                                     \
     (PPN_FEATURE_PRIORITY | PPN_FEATURE_IO_LIMITS | PPN_FEATURE_MIN_MEMORY)
 
-#define PPN_FEATURES_ALL (PPN_FEATURE(57) - 1)
+#define PPN_FEATURES_ALL (PPN_FEATURE(58) - 1)
 
 /* Both functions describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The
  * name is the word in JSON ("root-login"). The text completes "it cannot ...". */

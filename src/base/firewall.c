@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/facts.h"
 #include "base/host.h"
 
 #define IPV4(a, b, c, d) ((uint32_t)(a) << 24 | (b) << 16 | (c) << 8 | (d))
 
 enum { ADDRESS_BITS = 32 };
 
+const char *const ppn_router_state_words[] = {"", "known", "assumed", "waiting", "unknown"};
 const char *const ppn_outbound_state_words[] = {"none", "active", "other-lan", "too-many",
                                                 "no-router"};
 

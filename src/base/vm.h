@@ -60,6 +60,13 @@ static inline bool ppn_io_limits_any(const struct ppn_io_limits *limits)
     return limits->bytes_per_s != 0 || limits->operations_per_s != 0;
 }
 
+/* What happens to the frames that a guest on the untagged LAN tags itself. The values are sent. */
+enum ppn_vlan_tags {
+    PPN_VLAN_TAGS_UNSET, /* they pass, because an older release added the interface */
+    PPN_VLAN_TAGS_DROP,
+    PPN_VLAN_TAGS_PASS
+};
+
 /* The part of a request that placement and the target check. */
 struct ppn_demand {
     char image[PPN_NAME_MAX + 1];
@@ -101,7 +108,20 @@ struct ppn_demand {
     uint64_t min_memory_bytes; /* how far a failover may shrink the guest; 0: not at all */
     struct ppn_io_limits io_limits;
     struct ppn_firewall firewall;
+    enum ppn_vlan_tags vlan_tags;
 };
+
+static inline bool ppn_demand_passes_tags(const struct ppn_demand *demand)
+{
+    return demand->lan && demand->vlan_tags != PPN_VLAN_TAGS_DROP;
+}
+
+/* For a LAN interface that is new. */
+static inline void ppn_demand_default_tags(struct ppn_demand *demand)
+{
+    if (demand->lan && demand->vlan_tags == PPN_VLAN_TAGS_UNSET)
+        demand->vlan_tags = PPN_VLAN_TAGS_DROP;
+}
 
 /* The guest's SMBIOS UUID, from which its LAN MAC address is derived. It is the VM's id, unless the
  * VM was restored in place of one that is gone. */

@@ -37,6 +37,7 @@ static const char *const cpu_types[PPN_CPU_TYPES] = {
     "default", "host", "Nehalem", "Westmere", "SandyBridge", "IvyBridge", "Haswell", "Broadwell"};
 static const char *const cpu_profiles[] = {"default", "standard", "windows"};
 static const char *const virtio_stages[] = {"off", "prepare", "on"};
+static const char *const tag_rules[] = {"unset", "drop", "pass"};
 static const char *const replica_rules[] = {"off", "own", "any"};
 static const char *const replica_states[] = {"none", "first", "current", "behind", "damaged"};
 static const char *const sync_states[] = {"off",    "idle",     "catching-up", "in-step",
@@ -188,6 +189,9 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(demand.vlan, "vlan", NUMBER), .flags = RARE | ASKED | SHOWN,
      .change = PPN_CHANGE_AT_START, .tag = 71, .max = PPN_VLAN_ID_MAX, .option = "vlan",
      .heading = "VLAN"},
+    {CONFIG(demand.vlan_tags, "vlan_tags", WORD), .flags = RARE | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .tag = 72, .max = PPN_VLAN_TAGS_PASS, .words = tag_rules,
+     .heading = "VLAN tags"},
 };
 
 /* The addresses have no rows, because each encoding has its own form for them. */
@@ -384,11 +388,19 @@ static enum ppn_error settle_mac(struct ppn_demand *demand, ppn_field_set given,
     return PPN_OK;
 }
 
-/* The same holds for a VLAN. */
+/* The same holds for a VLAN, and for passing the guest's own tags. Only a request that says so
+ * lets a new interface, or one whose VLAN it sets, pass them. */
 static enum ppn_error settle_vlan(struct ppn_demand *demand, ppn_field_set given,
                                   struct ppn_failure *failure)
 {
-    bool chosen = demand->vlan != 0 && (given & ppn_vm_field_bit("vlan")) != 0;
+    bool gives_vlan = (given & ppn_vm_field_bit("vlan")) != 0;
+    bool gives_tags = (given & ppn_vm_field_bit("vlan_tags")) != 0;
+    bool passes = gives_tags && demand->vlan_tags == PPN_VLAN_TAGS_PASS;
+    bool chosen = passes || (gives_vlan && demand->vlan != 0);
+    if (passes && demand->vlan != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a VM on one VLAN cannot use tags of its own; give either --vlan ID or "
+                        "--vlan all");
     if (chosen && !demand->lan && (given & ppn_vm_field_bit("lan")) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a VLAN needs a LAN interface; give --vlan or --no-lan, not both");
@@ -396,6 +408,9 @@ static enum ppn_error settle_vlan(struct ppn_demand *demand, ppn_field_set given
     demand->lan |= chosen;
     if (!demand->lan)
         demand->vlan = 0;
+    if (!demand->lan || (gives_vlan && !gives_tags))
+        demand->vlan_tags = PPN_VLAN_TAGS_UNSET;
+    ppn_demand_default_tags(demand);
     return PPN_OK;
 }
 
@@ -531,13 +546,23 @@ static enum ppn_error may_change(const struct ppn_field *field, const struct ppn
     return PPN_OK;
 }
 
+/* An interface from an older release may belong to a router, which needs its tags. */
+static bool keeps_tags(const struct ppn_demand *old, const struct ppn_vm_change *change)
+{
+    if ((change->fields & ppn_vm_field_bit("vlan_tags")) != 0)
+        return change->to.demand.vlan_tags == old->vlan_tags;
+    return (change->fields & ppn_vm_field_bit("vlan")) == 0;
+}
+
 enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
                                     const struct ppn_vm_change *change, struct ppn_failure *failure)
 {
     struct ppn_vm_config next = *config;
     bool differs = false;
-    if (!config->demand.lan) /* only a forged record has an address without an interface */
+    if (!config->demand.lan) { /* only a forged record has these without an interface */
         memset(next.demand.mac, 0, sizeof(next.demand.mac));
+        next.demand.vlan_tags = PPN_VLAN_TAGS_UNSET;
+    }
     for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
         if ((change->fields >> i & 1) == 0)
             continue;
@@ -561,6 +586,8 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
     bool allows_rented =
         (change->fields & ppn_vm_field_bit("private")) != 0 && !next.demand.private_only;
     enum ppn_error error = ppn_vm_config_settle(&next, change->fields, failure);
+    if (config->demand.lan && next.demand.lan && keeps_tags(&config->demand, change))
+        next.demand.vlan_tags = config->demand.vlan_tags;
     if (!error)
         error = settle_rescue(&config->demand, &next.demand, change->fields, failure);
     if (!error)

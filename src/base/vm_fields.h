@@ -37,11 +37,11 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
                                     const struct ppn_vm_change *change,
                                     struct ppn_failure *failure) PPN_CHECK;
 
-/* Whether the change sets "lan", "mac" or "vlan", which needs PPN_FEATURE_LAN_CHANGES. */
+/* Whether the change sets "lan", "mac" or a VLAN, which needs PPN_FEATURE_LAN_CHANGES. */
 static inline bool ppn_vm_changes_lan(const struct ppn_vm_change *change)
 {
-    return (change->fields &
-            (ppn_vm_field_bit("lan") | ppn_vm_field_bit("mac") | ppn_vm_field_bit("vlan"))) != 0;
+    return (change->fields & (ppn_vm_field_bit("lan") | ppn_vm_field_bit("mac") |
+                              ppn_vm_field_bit("vlan") | ppn_vm_field_bit("vlan_tags"))) != 0;
 }
 
 static inline bool ppn_vm_changes_firewall(const struct ppn_vm_change *change)

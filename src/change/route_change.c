@@ -142,6 +142,7 @@ enum ppn_error node_change_check_features(const struct node_call *call,
         (ppn_vm_changes_lan(change) ? PPN_FEATURE_LAN_CHANGES : 0) |
         (ppn_vm_changes_firewall(change) ? PPN_FEATURE_FIREWALL : 0) |
         (gives(change, "vlan") ? PPN_FEATURE_VLAN : 0) |
+        (gives(change, "vlan_tags") ? PPN_FEATURE_VLAN_TAGS : 0) |
         (gives(change, "tags") ? PPN_FEATURE_TAGS : 0) |
         (gives(change, "cpu_profile") ? PPN_FEATURE_CPU_PROFILES : 0) |
         (gives(change, "thin") ? PPN_FEATURE_THIN : 0) |

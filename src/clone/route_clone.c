@@ -189,6 +189,7 @@ static enum ppn_error settle_config(const struct node_call *call, enum node_clon
                                      !ppn_vm_changes_lan(&arguments->change);
         demand->lan &= lan_is_trusted(&call->vm.info);
         demand->vlan = demand->lan ? vlan : 0;
+        ppn_demand_default_tags(demand);
     }
     if (arguments->order.raw && node_members_have(call->flows->pool, PPN_FEATURE_WINDOWS_DEVICES))
         ppn_vm_default_windows_devices(demand, arguments->change.fields);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "address/addresses.h"
+#include "address/routers.h"
 #include "app/update_schedule.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
@@ -82,6 +83,11 @@ static enum ppn_error open_addresses(struct node *node, struct ppn_failure *fail
 {
     node->flows.addresses = node_addresses_open(&node->flows);
     return node->flows.addresses ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static enum ppn_error open_routers(struct node *node, struct ppn_failure *failure)
+{
+    return node_routers_open(&node->flows, record_event, node, &node->flows.routers, failure);
 }
 
 static enum ppn_error open_zone(struct node *node, struct ppn_failure *failure)
@@ -246,7 +252,7 @@ static open_fn *const openers[] = {
     open_addresses, open_zone,        open_growth,     open_replicas, open_moves_and_clones,
     open_takeovers, open_backups,     open_state_keys, open_upgrade,  open_alerts,
     open_metrics,   open_people,      open_https,      open_vpn,      open_devices,
-    open_updates,   open_usb_devices, open_scrubs,     NULL,
+    open_updates,   open_usb_devices, open_scrubs,     open_routers,  NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -268,6 +274,8 @@ void node_close_subjects(struct node *node)
 {
     node_addresses_close(node->flows.addresses);
     node->flows.addresses = NULL;
+    node_routers_close(node->flows.routers);
+    node->flows.routers = NULL;
     node_zone_close(node->flows.zone);
     node->flows.zone = NULL;
     node_vpn_close(node->flows.vpn);

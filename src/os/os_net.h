@@ -64,6 +64,8 @@ struct os_net_routes {
 /* Reads the default route with the lowest metric for each family. Unknown fields are zero and there
  * is no padding, so two results may be compared byte by byte. */
 void os_net_default_routes(struct os_net_routes *routes);
+/* How often the interface's cable or Wi-Fi was connected or disconnected; 0 if it does not exist. */
+uint32_t os_net_carrier_changes(const char *interface);
 
 /* This machine in the IPv4 network of its default route. Addresses are numbers; 0: none. */
 struct os_net_lan {

@@ -161,17 +161,16 @@ static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capaci
 /* The machine may move to another cable or Wi-Fi network and keep its addresses. Only the kernel's
  * count of carrier changes shows this. It is read by netlink, because /sys may show another
  * namespace. */
-static void count_carrier(struct os_net_route *route)
+uint32_t os_net_carrier_changes(const char *interface)
 {
     uint8_t answer[16384];
     struct link_query query = {
         .header = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct ifinfomsg)),
                    .nlmsg_type = RTM_GETLINK,
                    .nlmsg_flags = NLM_F_REQUEST},
-        .link = {.ifi_family = AF_UNSPEC, .ifi_index = (int)if_nametoindex(route->interface)}};
+        .link = {.ifi_family = AF_UNSPEC, .ifi_index = (int)if_nametoindex(interface)}};
     size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
-    route->carrier_changes =
-        number_in(answer, size, RTM_NEWLINK, sizeof query.link, IFLA_CARRIER_CHANGES);
+    return number_in(answer, size, RTM_NEWLINK, sizeof query.link, IFLA_CARRIER_CHANGES);
 }
 
 void os_net_default_routes(struct os_net_routes *routes)
@@ -182,11 +181,11 @@ void os_net_default_routes(struct os_net_routes *routes)
     *routes = (struct os_net_routes){.ipv4 = ipv4.route, .ipv6 = ipv6.route};
     if (routes->ipv4.interface[0]) {
         find_source(&routes->ipv4, true);
-        count_carrier(&routes->ipv4);
+        routes->ipv4.carrier_changes = os_net_carrier_changes(routes->ipv4.interface);
     }
     if (routes->ipv6.interface[0]) {
         find_source(&routes->ipv6, false);
-        count_carrier(&routes->ipv6);
+        routes->ipv6.carrier_changes = os_net_carrier_changes(routes->ipv6.interface);
     }
 }
 

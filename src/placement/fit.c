@@ -265,7 +265,7 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_KVM;
     if ((verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max) < demand->isolation_min)
         return PLACEMENT_ISOLATION;
-    if (demand->lan && !placement_connects_lan(profile))
+    if (demand->lan && (!placement_connects_lan(profile) || placement_has_unknown_router(node)))
         return PLACEMENT_CABLE;
     if (placement_features_lacking(profile, request) != 0)
         return PLACEMENT_FEATURE;

@@ -12,6 +12,11 @@ bool placement_connects_lan(const struct ppn_profile *profile)
            (profile->link == PPN_LINK_WIFI && (profile->features & PPN_FEATURE_WIFI_LAN) != 0);
 }
 
+bool placement_has_unknown_router(const struct placement_node *node)
+{
+    return node->load != NULL && node->load->router == PPN_ROUTER_UNKNOWN;
+}
+
 uint16_t placement_vlan_lacking(const struct ppn_profile *profile,
                                 const struct placement_request *request)
 {
@@ -50,12 +55,15 @@ const char *placement_lan_loss(const struct placement_node *nodes, size_t count,
     if (!demand->lan) {
         for (const struct placement_node *node = nodes; node < nodes + count; node++)
             if (node != from && node->state <= PLACEMENT_STATE_SUSPECT &&
-                (node->rights & PPN_RIGHT_RENTED) == 0 && placement_same_lan(from, node))
+                (node->rights & PPN_RIGHT_RENTED) == 0 && !placement_has_unknown_router(node) &&
+                placement_same_lan(from, node))
                 return NULL;
         return "none of your other machines is on the office network";
     }
     if ((to->rights & PPN_RIGHT_RENTED) != 0)
         return "that machine is rented";
+    if (placement_has_unknown_router(to))
+        return "that machine is behind a router that the pool does not know";
     if (!placement_same_lan(from, to))
         return "that machine is on another network";
     if (demand->vlan != 0 && to->profile != NULL &&

@@ -192,6 +192,8 @@ bool placement_lacks_consent(const struct placement_node *node,
 
 /* Whether the node can connect a VM's card to its LAN. */
 bool placement_connects_lan(const struct ppn_profile *profile);
+/* Whether the machine is behind a router that the pool does not know. */
+bool placement_has_unknown_router(const struct placement_node *node);
 /* A VLAN that the request needs and the node does not carry, or 0. */
 uint16_t placement_vlan_lacking(const struct ppn_profile *profile,
                                 const struct placement_request *request);

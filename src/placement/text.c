@@ -171,6 +171,10 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
                    kvm_text(profile->kvm));
         return;
     case PLACEMENT_CABLE:
+        if (placement_has_unknown_router(node)) {
+            snprintf(text, capacity, "it is behind a router that the pool does not know");
+            return;
+        }
         snprintf(text, capacity, "it is not on the LAN by cable%s",
                  profile->link == PPN_LINK_WIFI ? ", and needs an upgrade to use Wi-Fi"
                                                 : " or Wi-Fi");

@@ -18,6 +18,8 @@ enum {
     FLAG_ORPHANS = 64,
     FLAG_CLEAR_SWAP = 128,
     FLAG_BATTERY_LOW = 256,
+    ROUTER_SHIFT = 9, /* three bits of the flags are an enum ppn_router_state */
+    ROUTER_MASK = 7,
     /* The first bits of the second and the third word of features. Released nodes refuse more than
      * 32 bits in the first two. */
     SECOND_WORD_BIT = 31,
@@ -208,9 +210,12 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
                      (load->throttled ? FLAG_THROTTLED : 0u) | (load->orphans ? FLAG_ORPHANS : 0u) |
                      (load->disk_failed ? FLAG_DISK_FAILED : 0u) |
                      (load->clear_swap ? FLAG_CLEAR_SWAP : 0u) |
-                     (load->battery_low ? FLAG_BATTERY_LOW : 0u);
+                     (load->battery_low ? FLAG_BATTERY_LOW : 0u) |
+                     (uint32_t)load->router << ROUTER_SHIFT;
     wire_u32(c, &flags);
     if (wire_reads(c)) {
+        uint32_t router = flags >> ROUTER_SHIFT & ROUTER_MASK;
+        load->router = router <= PPN_ROUTER_UNKNOWN ? router : PPN_ROUTER_UNREPORTED;
         load->ovmf = (flags & FLAG_OVMF) != 0;
         load->swtpm = (flags & FLAG_SWTPM) != 0;
         load->admin_key = (flags & FLAG_ADMIN_KEY) != 0;

@@ -159,10 +159,10 @@ guests_meet_only_on_one_vlan() {
         "ping -c 1 -W 10 172.30.0.77 && ! arping -c 3 -w 6 -I eth1 $camera"
 }
 
-own_tags_pass_without_vlan() {
+own_tags_pass_with_vlan_all() {
     local prefix=02:00:00:00:0b
-    say "without --vlan, its own tags pass"
-    restart_other --no-vlan
+    say "with --vlan all, its own tags pass"
+    restart_other --vlan all
     send_own_tags other $prefix
     await "the frame without a tag arrives" was_seen rest $prefix:07
     [ "$(frames_seen vlan20 $prefix),$(frames_seen vlan30 $prefix),$(frames_seen rest $prefix)" = 1,2,34567 ] ||
@@ -272,7 +272,7 @@ start_camera
 machine_ignores_vlan
 own_tags_are_dropped
 guests_meet_only_on_one_vlan
-own_tags_pass_without_vlan
+own_tags_pass_with_vlan_all
 firewall_rules_apply
 survive_restart_and_downgrade
 survive_changes_of_machine

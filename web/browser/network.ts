@@ -13,8 +13,10 @@ const box = (page: Page, name: string) => dialog(page).getByRole("checkbox", { n
 const vlanField = (page: Page) => dialog(page).getByRole("spinbutton", { name: "VLAN" });
 const heading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
 
+const vmNamed = async (name: string) => (JSON.parse(await ppn("n1", "show", name, "--json")) as { vms: Vm[] }).vms[0];
+
 async function networkOf(name: string): Promise<object> {
-  const [vm] = (JSON.parse(await ppn("n1", "show", name, "--json")) as { vms: Vm[] }).vms;
+  const vm = await vmNamed(name);
   return { lan: vm?.lan === true, vlan: vm?.vlan ?? 0, blocked: vm?.no_internet === true };
 }
 
@@ -93,6 +95,24 @@ async function removeVlan(page: Page): Promise<void> {
   assert.deepEqual(await networkOf("camera"), { lan: true, vlan: 0, blocked: false });
 }
 
+async function allowTags(page: Page): Promise<void> {
+  await button(page, "Change the LAN interface").click();
+  await box(page, "Let the guest tag its own frames").check();
+  await confirm(page, "Save");
+
+  assert.equal((await vmNamed("camera"))?.vlan_tags, "pass");
+}
+
+async function acceptRouter(page: Page): Promise<void> {
+  await ppn("n1", "address", "n1", "--refuse-router");
+  await go(page, "machines/n1");
+  await sees(page, "no VMs or ports are offered to this network");
+  await button(page, "Accept").click();
+  await checkScreen(page, "router-accept");
+  await confirm(page, "Accept the router");
+  await button(page, "Refuse").waitFor();
+}
+
 /** `folder` contains disk.gz. */
 export async function network(page: Page, folder: string): Promise<void> {
   const before = page.url();
@@ -100,6 +120,8 @@ export async function network(page: Page, folder: string): Promise<void> {
   await importToVlan(page, folder);
   await cloneOffline(page);
   await removeVlan(page);
+  await allowTags(page);
+  await acceptRouter(page);
 
   for (const name of ["legacy", "camera", "camera-clone"]) await ppn("n1", "rm", name, "--purge", "--yes");
   await page.goto(before);

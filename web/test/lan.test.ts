@@ -13,13 +13,20 @@ test("a VLAN is sent only if it was edited", () => {
   assert.deepEqual(lanChanges({ lan: false }, typed), tagged);
 });
 
+test("the guest's own tags are allowed and dropped again", () => {
+  const router = { lan: true, vlan: 0, vlan_tags: "pass" } as const;
+  assert.deepEqual(lanChanges({ lan: false }, typedLan(router)), router);
+  assert.deepEqual(lanChanges(router, typedLan(router)), {});
+  assert.deepEqual(lanChanges(router, typedLan({ lan: true })), { vlan: 0 });
+});
+
 test("a restore keeps the backup's VLAN unless a number is entered", () => {
   assert.deepEqual(lanChanges({}, typedLan({ lan: true })), { lan: true });
   assert.deepEqual(lanChanges({}, { lan: true, mac: "", vlan: "0" }), { lan: true, vlan: 0 });
 });
 
 test("another attempt at an import has the same network settings", () => {
-  for (const network of [{ noInternet: true }, { lan: typedLan(tagged) }]) {
+  for (const network of [{ noInternet: true }, { lan: typedLan(tagged) }, { lan: typedLan({ lan: true, vlan_tags: "pass" }) }]) {
     const form = { ...DEFAULT_IMPORT_FORM, ...network };
     assert.deepEqual(formOf({ name: "", query: optionsOf(form, true) }), form);
   }

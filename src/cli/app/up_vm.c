@@ -83,7 +83,7 @@ int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_reque
         return cli->exit;
     int code = try_minimum(cli, recipe, ask->body);
     if (code == CLI_OK && recipe->lan && !cli_flag(ask->body, "lan") &&
-        cli_number(ask->body, "vlan", 0) == 0)
+        cli_number(ask->body, "vlan", 0) == 0 && json_object_get(ask->body, "vlan_tags") == NULL)
         code = try_lan(cli, ask->body);
     (void)json_array_append_new(
         changes, json_sprintf("create the VM from %s%s", cli_text(ask->body, "image"),

@@ -168,6 +168,14 @@ static void derive(struct comparison *c)
     derive_replica(c);
     derive_group(c);
 
+    /* Any other VLAN setting ends "vlan: all". */
+    if ((c->wanted.fields & ppn_vm_field_bit("vlan")) != 0 &&
+        wanted->vlan_tags != PPN_VLAN_TAGS_PASS && c->now.demand.vlan_tags == PPN_VLAN_TAGS_PASS &&
+        (wanted->lan || (c->wanted.fields & ppn_vm_field_bit("lan")) == 0)) {
+        c->wanted.fields |= ppn_vm_field_bit("vlan_tags");
+        wanted->vlan_tags = PPN_VLAN_TAGS_DROP;
+    }
+
     /* The size of the disk is a minimum, because no VM gets a disk smaller than its image. */
     if ((c->wanted.fields & disk) != 0 && wanted->disk_bytes < c->now.demand.disk_bytes) {
         c->plan->disk_is_larger = wanted->disk_bytes != 0;

@@ -5,7 +5,7 @@
 
 #include "cli/common/cli_print.h"
 
-static bool force, reset;
+static bool force, reset, accepts, refuses;
 
 static const char *purpose_text(const char *purpose)
 {
@@ -70,8 +70,26 @@ void cli_address_print(const struct cli *cli, const json_t *answer, FILE *out)
                   blocked, node);
 }
 
+static int decide_router(struct cli *cli)
+{
+    char target[API_TARGET_MAX];
+    if (accepts == refuses || force || reset || cli->arg_count > 1)
+        return cli_usage(cli, "give --accept-router or --refuse-router alone");
+    if (!cli_target(target, sizeof(target), "nodes", cli->args[0], "/router"))
+        return cli_usage(cli, "give the name of a machine");
+
+    int code = cli_simple(cli, accepts ? API_POST : API_DELETE, target, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("%s %s LAN interfaces and published ports to its present network.\n",
+                     cli->args[0], accepts ? "now offers" : "no longer offers");
+    return cli_finish(code);
+}
+
 static int run(struct cli *cli)
 {
+    if (accepts || refuses)
+        return decide_router(cli);
+
     char target[API_TARGET_MAX];
     bool sets = cli->arg_count > 1;
     if (!cli_target(target, sizeof(target), "nodes", cli->args[0], "/address"))
@@ -108,10 +126,15 @@ static const struct cli_option options[] = {
     {"ADDRESS", .help = "the machine's new IP address or DNS name, optionally with :PORT"},
     {"--force", "set the address without testing that the machine answers there", .flag = &force},
     {"--reset", "return to the machine's own advertise setting", .flag = &reset},
+    {"--accept-router", "offer VMs and published ports to the network that the machine is on now",
+     .flag = &accepts},
+    {"--refuse-router", "stop offering them to that network", .flag = &refuses},
     {0}};
 
-CLI_COMMAND(cli_address, "address", "NODE [ADDRESS [--force] | --reset]",
-            "Tests a machine's public ports, or sets its new public address", .run = run,
+CLI_COMMAND(cli_address, "address",
+            "NODE [ADDRESS [--force] | --reset | --accept-router | --refuse-router]",
+            "Tests a machine's public ports, or sets its address or router", .run = run,
             .options = options, .arguments = {1, 2, "/v1/nodes"},
             .examples = "ppn address cloud\n"
-                        "ppn address cloud 203.0.113.9\n");
+                        "ppn address cloud 203.0.113.9\n"
+                        "ppn address attic --accept-router\n");

@@ -142,8 +142,11 @@ static int take_mac(const struct cli_arg *arg)
 static int take_vlan(const struct cli_arg *arg)
 {
     uint32_t id = 0;
-    if (!cli_parse_count(arg->value, 1, PPN_VLAN_ID_MAX, &id))
-        return cli_usage(arg->cli, "--vlan: expected a VLAN ID from 1 to %d", PPN_VLAN_ID_MAX);
+    if (strcmp(arg->value, "all") == 0)
+        (void)json_object_set_new(arg->cli->body, "vlan_tags", json_string("pass"));
+    else if (!cli_parse_count(arg->value, 1, PPN_VLAN_ID_MAX, &id))
+        return cli_usage(arg->cli, "--vlan: expected a VLAN ID from 1 to %d, or all",
+                         PPN_VLAN_ID_MAX);
     return cli_put(arg, json_integer(id));
 }
 
@@ -156,9 +159,10 @@ const struct cli_option cli_lan_options[] = {
     {"--no-lan", "do not connect the VM to your LAN", LAN, .json = "false"},
     {"--mac MAC", "use this MAC address on the LAN, or auto to let PPN choose one; implies --lan",
      .take = take_mac, .key = "mac"},
-    {"--vlan ID", "connect the VM to this VLAN (1 to 4094) of your LAN; implies --lan",
+    {"--vlan ID",
+     "connect the VM to this VLAN (1 to 4094), or with all let it use its own tags; implies --lan",
      .take = take_vlan, VLAN},
-    {"--no-vlan", "connect the VM's LAN interface to the untagged LAN", VLAN, .json = "0"},
+    {"--no-vlan", "connect the VM's LAN interface only to the untagged LAN", VLAN, .json = "0"},
     {0}};
 
 const struct cli_option cli_change_options[] = {

@@ -39,7 +39,8 @@ struct import_options import_review_options(const json_t *body, const json_t *di
                                      .no_boot_check = cli_flag(disk_options, "unchecked"),
                                      .one_disk = json_object_get(disk_options, "entry") != NULL};
 
-    if (options.lan == IMPORT_UNSET && options.vlan != 0)
+    if (options.lan == IMPORT_UNSET &&
+        (options.vlan != 0 || json_object_get(body, "vlan_tags") != NULL))
         options.lan = IMPORT_ON;
     if (firmware != NULL)
         options.uefi = strcmp(firmware, "uefi") == 0 ? IMPORT_ON : IMPORT_OFF;

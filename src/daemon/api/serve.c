@@ -252,34 +252,12 @@ static void change_settings(const struct node_call *call, const struct wire_sett
     node_settings_save(call->flows->pool, on_changed, change);
 }
 
-/* Whether the call may change this machine's settings. If not, it has been refused, or forwarded to
- * the machine that it names, which must have the features. */
-static bool changes_this_machine(const struct node_call *call, ppn_feature_set features)
-{
-    const struct node_pool *pool = call->flows->pool;
-    struct node_member member;
-    if (!node_serve_member(call->flows, call->request, &call->who, &member))
-        return false;
-
-    bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
-    if (!api_request_asker(call->request).local &&
-        (!here || !node_member_operates(pool, &call->asker)))
-        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
-                       "only machines with the `operate` permission may do that on %s; see {next}",
-                       pool->name);
-    else if (!here)
-        node_call_forward(call, &member.id, features);
-    else
-        return true;
-    return false;
-}
-
 static void serve_cordon(const struct node_call *call)
 {
     struct wire_settings settings = call->flows->pool->settings;
 
     settings.cordoned = strcmp(api_request_route(call->request)->pattern, "nodes/*/cordon") == 0;
-    if (changes_this_machine(call, 0))
+    if (node_call_changes_this_machine(call, 0))
         change_settings(call, &settings);
 }
 
@@ -351,7 +329,7 @@ static void serve_vlans(const struct node_call *call)
     struct node_pool *pool = call->flows->pool;
     struct wire_settings settings = pool->settings;
     struct ppn_failure failure = {0};
-    if (!changes_this_machine(call, PPN_FEATURE_VLAN))
+    if (!node_call_changes_this_machine(call, PPN_FEATURE_VLAN))
         return;
 
     if (node_labels_set_vlans(pool, &settings, call->arguments, &failure) != PPN_OK)

@@ -86,7 +86,7 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
                       const struct ppn_node_id *host, struct node_member *answering,
                       struct node_vm *vm, struct api_port_view *view)
 {
-    static char stopped[PPN_STEP_TEXT]; /* a view is written before the next one is made */
+    static char advised[PPN_FAILURE_TEXT_MAX]; /* a view is written before the next one is made */
     const struct node_pool *pool = flows->pool;
     *view = (struct api_port_view){.vm_id = publication->vm,
                                    .port = publication->port,
@@ -100,6 +100,14 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
     if (view->lan_only)
         add_address(view, publication->address);
     if (!node_publication_answering(pool, publication, host, answering)) {
+        if (node_publication_withheld(pool, publication, host, answering)) {
+            view->withheld_by = answering->name;
+            view->problem = advised;
+            view->problem_advice = PPN_NEXT(ACCEPT_ROUTER, answering->name);
+            ppn_advise(advised, sizeof(advised), &view->problem_advice,
+                       "the pool does not know the router of its machine. If that is yours: {next}");
+            return;
+        }
         view->problem = view->lan_only
                             ? "none of your machines on that network may serve it: publish it again"
                             : "the machine that served or published it no longer has the "
@@ -116,14 +124,14 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
         view->problem = "another device has this address: change that device's address, or "
                         "unpublish all ports of the VM, then publish them again";
     else if (known && vm->info.status.state != PPN_VM_RUNNING)
-        view->problem = stopped;
+        view->problem = advised;
     struct rival rival = {pool, publication, &answering->id, false};
     node_publication_each(flows->directory, look_for_rival, &rival);
     if (rival.found)
         view->problem = "something else was published there later: unpublish one of the two";
-    if (view->problem == stopped) {
+    if (view->problem == advised) {
         view->problem_advice = PPN_NEXT(LIST_VMS);
-        ppn_advise(stopped, sizeof(stopped), &view->problem_advice,
+        ppn_advise(advised, sizeof(advised), &view->problem_advice,
                    "the VM is not running: see {next}");
     }
 }

@@ -407,6 +407,7 @@ static void judge_port(void *context, const struct api_port_view *view)
         return;
     struct problem_port port = {.vm = problem_subject(&view->vm_id, sizeof(view->vm_id), view->vm),
                                 .cause = view->problem,
+                                .withheld_by = view->withheld_by,
                                 .domain = view->domain,
                                 .port = view->port,
                                 .vm_port = view->vm_port,

@@ -307,14 +307,19 @@ int64_t node_vpn_last_seen_unix_ms(const struct node_vpn *vpn, const struct ppn_
 
 /* ---- who serves ---- */
 
-/* There is no need to wait for a suspect server, because it answers ARP if it is still alive. */
+/* There is no need to wait for a suspect server, because it answers ARP if it is still alive.
+ *
+ * Behind an unknown router a machine takes the VPN's address only if no better server is running.
+ * It must then, because the owner accepts a new router in the web UI. */
 static bool is_standby(const struct node_pool *pool, const struct vpn_config *config)
 {
     struct ppn_profile server;
     return !ppn_node_id_equal(&pool->vpn_server, &pool->identity.id) &&
            node_member_alive(pool, &pool->vpn_server) &&
            node_profile_by_id(pool, &pool->vpn_server, &server) &&
-           node_lan_in(&config->lan, &server, &pool->profile);
+           (node_lan_in(&config->lan, &server, &pool->profile) ||
+            (ppn_router_closes(pool->load.router) &&
+             !ppn_router_closes(node_load_by_id(pool, &pool->vpn_server).router)));
 }
 
 /* A revoked machine does not receive the log entry that revokes it, so it still considers itself

@@ -43,6 +43,26 @@ void node_call_forward(const struct node_call *call, const struct ppn_node_id *m
         node_remote_forward(call->flows->remote, call->request, member);
 }
 
+bool node_call_changes_this_machine(const struct node_call *call, ppn_feature_set features)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct node_member member;
+    if (!node_serve_member(call->flows, call->request, &call->who, &member))
+        return false;
+
+    bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
+    if (!api_request_asker(call->request).local &&
+        (!here || !node_member_operates(pool, &call->asker)))
+        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                       "only machines with the `operate` permission may do that on %s; see {next}",
+                       pool->name);
+    else if (!here)
+        node_call_forward(call, &member.id, features);
+    else
+        return true;
+    return false;
+}
+
 bool node_call_is_for_here(const struct node_call *call, ppn_feature_set features)
 {
     const char *named = api_request_parameter(call->request, "node");

@@ -93,6 +93,10 @@ bool node_call_is_for_here(const struct node_call *call, ppn_feature_set feature
 void node_call_forward(const struct node_call *call, const struct ppn_node_id *member,
                        ppn_feature_set features);
 
+/* Whether the call may change this machine's settings. If not, it has been refused, or forwarded to
+ * the machine that it names, which must have the features. */
+bool node_call_changes_this_machine(const struct node_call *call, ppn_feature_set features);
+
 /* Allocates zeroed memory for work that outlives `run`. Returns NULL after answering the request
  * with an error. */
 void *node_call_allocate(const struct node_call *call, size_t size);

@@ -28,6 +28,7 @@ struct node_flows {
     struct node_mesh *mesh;
     struct node_relay *relay;
     struct node_addresses *addresses;
+    struct node_routers *routers;
     struct node_filter *filter;
 
     struct node_keys *keys;

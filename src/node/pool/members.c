@@ -136,6 +136,17 @@ bool node_member_load(const struct gossip_member *member, struct ppn_load *load)
     return member->load.size > 0 && wire_load_decode(member->load, load) == PPN_OK;
 }
 
+struct ppn_load node_load_by_id(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct gossip_member member;
+    struct ppn_load load;
+    if (ppn_node_id_equal(id, &pool->identity.id))
+        return pool->load;
+
+    bool known = node_gossip_member(pool, id, &member) == PPN_OK && node_member_load(&member, &load);
+    return known ? load : (struct ppn_load){};
+}
+
 bool node_members_have(const struct node_pool *pool, ppn_feature_set features)
 {
     struct ppn_profile profile;

@@ -77,7 +77,7 @@ struct node_pool {
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
     struct ppn_node_id vpn_server;              /* by devices/vpn/vpn.c; zero: no member is that */
     struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
-    struct ppn_load load;                       /* likewise */
+    struct ppn_load load;                       /* likewise; `router` by address/routers.c */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
     bool battery_low;                           /* power.c: no VM may start */
     const struct problem_kvm *kvm;              /* by daemon/kvm.c, or NULL */
@@ -187,6 +187,8 @@ bool node_members_have(const struct node_pool *pool, ppn_feature_set features);
 /* The profile that a member sent; for this node, the present profile. */
 bool node_profile_by_id(const struct node_pool *pool, const struct ppn_node_id *id,
                         struct ppn_profile *profile);
+/* The same for its load, which is all zeros if it never sent one. */
+struct ppn_load node_load_by_id(const struct node_pool *pool, const struct ppn_node_id *id);
 /* True when work may be sent there now. */
 bool node_member_alive(const struct node_pool *pool, const struct ppn_node_id *id);
 /* Whether this node has run long enough to know which members are alive. */

@@ -7,6 +7,7 @@
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
+#include "os/os_public.h"
 
 struct node_lan node_publication_lan(const struct ppn_publication *publication)
 {
@@ -46,7 +47,35 @@ bool node_publication_counts(const struct node_pool *pool,
              (signer.rights & PPN_RIGHT_OPERATE) != 0));
 }
 
-/* Whether the member is alive, in that LAN, and not rented. */
+bool node_router_closes(const struct node_pool *pool, const struct ppn_node_id *member)
+{
+    return ppn_router_closes(node_load_by_id(pool, member).router);
+}
+
+/* A server's ports are meant for the internet, and its provider may replace its router. */
+static bool is_server(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct ppn_profile profile;
+    if (!node_profile_by_id(pool, id, &profile))
+        return false;
+
+    for (uint32_t i = 0; i < profile.candidate_count; i++) {
+        const struct ppn_candidate *own = &profile.candidates[i];
+        if (own->kind == PPN_ENDPOINT_LAN && ppn_address_is_ipv4(own->endpoint.address) &&
+            os_address_is_public(own->endpoint.address))
+            return true;
+    }
+    return profile.cloud[0] != '\0';
+}
+
+/* For a publication on one machine. A domain is public wherever that machine is. */
+static bool is_closed_on(const struct node_pool *pool, const struct ppn_publication *publication,
+                         const struct ppn_node_id *id)
+{
+    return publication->domain[0] == '\0' && node_router_closes(pool, id) && !is_server(pool, id);
+}
+
+/* Whether the member is alive, in that LAN, behind a known router, and not rented. */
 static bool can_answer(const struct node_pool *pool, const struct ppn_publication *publication,
                        const struct node_member *member, const struct ppn_profile *host)
 {
@@ -55,6 +84,7 @@ static bool can_answer(const struct node_pool *pool, const struct ppn_publicatio
     bool self = ppn_node_id_equal(&member->id, &pool->identity.id);
     return (member->rights & PPN_RIGHT_RENTED) == 0 &&
            (self || node_member_alive(pool, &member->id)) &&
+           !node_router_closes(pool, &member->id) &&
            node_publication_counts(pool, publication, &member->id) &&
            node_profile_by_id(pool, &member->id, &profile) && node_lan_in(&lan, &profile, host);
 }
@@ -64,7 +94,8 @@ static bool is_own_in(const struct node_pool *pool, const struct node_lan *lan,
 {
     struct node_member member;
     return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0 &&
-           node_profile_by_id(pool, id, profile) && node_lan_in(lan, profile, profile);
+           !node_router_closes(pool, id) && node_profile_by_id(pool, id, profile) &&
+           node_lan_in(lan, profile, profile);
 }
 
 /* Many homes have the same prefix. So if the owner's machines have it in several places, only the
@@ -105,8 +136,10 @@ bool node_publication_answering(const struct node_pool *pool,
         return false;
     if (ppn_address_is_zero(publication->address))
         return node_member_now(pool, &publication->node, found) &&
-               node_publication_counts(pool, publication, &found->id);
-    bool moved = node_owner_of(pool, &publication->vm) != NULL;
+               node_publication_counts(pool, publication, &found->id) &&
+               !is_closed_on(pool, publication, &found->id);
+    /* The port stays in the office when a laptop takes the VM away. */
+    bool moved = node_owner_of(pool, &publication->vm) != NULL || node_router_closes(pool, host);
     if (moved ? !node_publication_place(pool, publication, host, &profile)
               : !node_profile_by_id(pool, host, &profile))
         return false;
@@ -119,4 +152,24 @@ bool node_publication_answering(const struct node_pool *pool,
         any = true;
     }
     return any;
+}
+
+bool node_publication_withheld(const struct node_pool *pool,
+                               const struct ppn_publication *publication,
+                               const struct ppn_node_id *host, struct node_member *found)
+{
+    struct node_lan lan = node_publication_lan(publication);
+    struct ppn_profile profile;
+    if (ppn_address_is_zero(publication->address))
+        return node_member_now(pool, &publication->node, found) &&
+               is_closed_on(pool, publication, &found->id);
+    if (node_router_closes(pool, host))
+        return node_member_by_id(pool, host, found);
+
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, found);) {
+        if (node_router_closes(pool, &found->id) && node_profile_by_id(pool, &found->id, &profile) &&
+            node_lan_in(&lan, &profile, &profile))
+            return true;
+    }
+    return false;
 }

@@ -32,5 +32,12 @@ bool node_publication_answering(const struct node_pool *pool,
                                 const struct ppn_publication *publication,
                                 const struct ppn_node_id *host, struct node_member *member);
 
+/* Whether the member offers no services, because the pool does not know its router. */
+bool node_router_closes(const struct node_pool *pool, const struct ppn_node_id *member);
+/* For a publication that nobody answers: finds a member that would, if its router were known. */
+bool node_publication_withheld(const struct node_pool *pool,
+                               const struct ppn_publication *publication,
+                               const struct ppn_node_id *host, struct node_member *member);
+
 /* Its address in a LAN, and the LAN. */
 struct node_lan node_publication_lan(const struct ppn_publication *publication);

@@ -430,6 +430,14 @@ static void find_address(struct judging *judging)
         finish(judging, &failure);
         return;
     }
+    if (ppn_router_closes(pool->load.router)) {
+        (void)ppn_fail_with(&failure, PPN_ERROR_CONFLICT, PPN_NEXT(ACCEPT_ROUTER, pool->name),
+                            "the VM runs on %s, which is not behind a router that the pool knows. "
+                            "If it is on your own network: {next}",
+                            pool->name);
+        finish(judging, &failure);
+        return;
+    }
     vm_host_publications(node_own_vms_host(judging->publish->config.own_vms), &own);
     for (uint32_t i = 0; i < own.count; i++) {
         struct node_lan lan = node_publication_lan(&own.list[i]);

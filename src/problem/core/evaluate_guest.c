@@ -145,6 +145,32 @@ static bool evaluate_vlan(struct problem_list *list, const struct problem_subjec
     return true;
 }
 
+/* Like evaluate_vlan. A machine without a cable or Wi-Fi has no router to accept. */
+static bool evaluate_router(struct problem_list *list, const struct problem_subject *subject,
+                            const struct problem_node *node, const struct ppn_vm_status *status)
+{
+    if (status->report.lan.state != PPN_LAN_DISCONNECTED || node->load == NULL ||
+        !ppn_router_closes(node->load->router) || node->load->lan_network == 0)
+        return false;
+
+    PROBLEM_ADD(list, ROUTER_CLOSES_VM, subject, node->subject.name);
+    return true;
+}
+
+/* An older machine forgets the setting, so its VMs never have one. */
+static void evaluate_tags(struct problem_list *list, const struct problem_subject *subject,
+                          const struct problem_node *node, const struct ppn_vm_info *info)
+{
+    const struct ppn_demand *demand = &info->config.demand;
+    if (info->partial || node->profile == NULL || !demand->lan || demand->vlan != 0 ||
+        demand->vlan_tags != PPN_VLAN_TAGS_UNSET)
+        return;
+
+    bool can_drop = (node->profile->features & PPN_FEATURE_VLAN_TAGS) != 0;
+    PROBLEM_ADD_ROW(list, can_drop ? PROBLEM_VLAN_TAGS_PASS : PROBLEM_VLAN_TAGS_OLD_NODE, subject,
+                    node->subject.name);
+}
+
 static void evaluate_outbound(struct problem_list *list, const struct problem_subject *subject,
                               const struct problem_node *node, enum ppn_outbound_state state)
 {
@@ -165,8 +191,10 @@ uint64_t problem_evaluate_guest(struct problem_list *list, const struct problem_
     uint64_t unknown = 0;
     evaluate_disk(list, subject, node, vm);
     evaluate_app_problems(list, subject, report->problems);
-    if (!evaluate_vlan(list, subject, node, &info->status))
+    if (!evaluate_router(list, subject, node, &info->status) &&
+        !evaluate_vlan(list, subject, node, &info->status))
         evaluate_lan(list, subject, node, &info->status);
+    evaluate_tags(list, subject, node, info);
     evaluate_outbound(list, subject, node, report->outbound);
     if (ppn_sync_misses_files(info))
         PROBLEM_ADD(list, SYNC_UNFLUSHED, subject);

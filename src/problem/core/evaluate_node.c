@@ -264,6 +264,9 @@ void problem_evaluate_node(struct problem_list *list, struct problem_pool *pool,
     evaluate_trust(list, pool, node);
     evaluate_disks(list, node);
     evaluate_images(list, node);
+    if (node->liveness < PROBLEM_DOWN && node->load != NULL &&
+        node->load->router == PPN_ROUTER_UNKNOWN)
+        PROBLEM_ADD(list, ROUTER_UNKNOWN, &node->subject);
     problem_evaluate_missing_vms(list, node);
     problem_evaluate_wear(list, &node->subject, &node->health, node->liveness == PROBLEM_UP);
     evaluate_software(list, pool, node);

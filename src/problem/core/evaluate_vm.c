@@ -478,6 +478,11 @@ void problem_judge_port(struct problem_list *list, const struct problem_port *po
 {
     char number[sizeof("65535/udp")], mapping[sizeof("65535:65535/udp")];
     const char *udp = port->udp ? "/udp" : "";
+    if (port->withheld_by != NULL) {
+        if (problem_find(list, "unknown-router", port->vm.name) == NULL)
+            PROBLEM_ADD(list, ROUTER_CLOSES_VM, &port->vm, port->withheld_by);
+        return;
+    }
     if (port->domain[0] != '\0') {
         PROBLEM_ADD_ROW(list, port->has_node ? PROBLEM_DOMAIN_SILENT : PROBLEM_DOMAIN_UNANSWERED,
                         &port->vm, port->domain, port->cause);

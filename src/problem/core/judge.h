@@ -193,6 +193,7 @@ struct problem_port {
     const char *cause, *domain; /* the domain is "" for a port */
     uint16_t port, vm_port;
     bool udp, lan_only, has_node; /* `has_node` means that a machine is there to serve it */
+    const char *withheld_by; /* the machine that would serve it behind a known router, or NULL */
 };
 
 void problem_judge_port(struct problem_list *list, const struct problem_port *port);

@@ -307,6 +307,9 @@ enum ppn_error vm_host_change_lan(struct vm_host *host, const struct ppn_request
     enum ppn_error error = vm_host_change(host, id, config, ownership);
     if (error != PPN_OK)
         instance->lan_approvals = before;
+    else if (host->nic != NULL && instance->vm.record.slot < PPN_VMS_MAX)
+        vm_nic_lan_tags(host->nic, instance->vm.record.slot,
+                        ppn_demand_passes_tags(&config->demand));
     return error;
 }
 

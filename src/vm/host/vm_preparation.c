@@ -462,6 +462,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     preparation->done = prepare->done;
     preparation->context = prepare->context;
     error = vm_host_new_record(host, prepare, &image, &preparation->record, failure);
+    ppn_demand_default_tags(&preparation->record.config.demand); /* the origin may be older */
     vm_host_directory(host, &spec->id, preparation->directory);
     if (!error)
         error = vm_host_new_seed(host, &preparation->record, spec, false, preparation->seed, failure);

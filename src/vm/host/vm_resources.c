@@ -70,6 +70,7 @@ bool vm_host_open_nics(struct vm_host *host, struct vm_launch *what, bool away,
         return true;
     vm_nic_away(nic, record->slot, away);
     vm_nic_guest(nic, record->slot, &record->status.address, &record->config.demand.firewall);
+    vm_nic_lan_tags(nic, record->slot, ppn_demand_passes_tags(&record->config.demand));
     if (away && host->hooks.expected)
         host->hooks.expected(host->context);
     enum ppn_error error = vm_nic_attach(nic, record->slot, &what->tap_fd, &failure);

@@ -196,6 +196,9 @@ static void separate(struct vm_host *host)
             ppn_vm_explain(
                 &record->status, PPN_CAUSE(NONE),
                 "another VM has its address here: set up its network again inside the guest");
+        if (host->nic && record->slot < PPN_VMS_MAX)
+            vm_nic_lan_tags(host->nic, record->slot,
+                            ppn_demand_passes_tags(&record->config.demand));
     }
     for (uint32_t i = 0; host->nic && i < count; i++)
         if (slots[i].slot < PPN_VMS_MAX)

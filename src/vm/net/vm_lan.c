@@ -90,8 +90,11 @@ static enum ppn_error join(const char *tap, const char *own, const char *below,
 static void connect_slot(struct vm_lan *lan, uint32_t slot, const uint8_t mac[static 6])
 {
     struct vm_lan_joint *joint = &lan->joints[slot];
-    struct vm_lan_filter filter = {
-        .mac = mac, .wifi = lan->wifi, .vlan = joint->vlan != 0, .closed = joint->closed};
+    struct vm_lan_filter filter = {.mac = mac,
+                                   .wifi = lan->wifi,
+                                   .vlan = joint->vlan != 0,
+                                   .untagged = !joint->passes_tags,
+                                   .closed = joint->closed};
     char tap[NAME_SIZE], own[NAME_SIZE], below[NAME_SIZE];
     vm_lan_tap_name(slot, joint->vlan, tap);
     (void)snprintf(own, sizeof(own), OWN_PREFIX "%u", slot);
@@ -116,10 +119,13 @@ static struct vm_lan_joint plan(const struct vm_lan *lan, uint32_t slot, const s
     struct vm_lan_joint joint = {.tap = found->taps[slot],
                                  .cable = cable,
                                  .vlan = found->vlans[slot],
-                                 .closed = lan->closed[slot]};
+                                 .closed = lan->closed[slot],
+                                 .passes_tags = lan->passes_tags[slot]};
 
     if (cable == 0) {
         joint.obstacle = VM_LAN_NO_UPLINK;
+    } else if (lan->forbidden) {
+        joint.obstacle = VM_LAN_ROUTER;
     } else if (joint.vlan != 0) {
         joint.owners = vm_lan_vlan_check(cable, joint.vlan);
         joint.obstacle = vm_lan_vlan_obstacle(lan, joint.vlan, &joint.owners);
@@ -130,7 +136,8 @@ static struct vm_lan_joint plan(const struct vm_lan *lan, uint32_t slot, const s
 static bool is_same_plan(const struct vm_lan_joint *a, const struct vm_lan_joint *b)
 {
     return a->tap == b->tap && a->cable == b->cable && a->closed == b->closed &&
-           a->owners.index == b->owners.index && a->obstacle == b->obstacle;
+           a->passes_tags == b->passes_tags && a->owners.index == b->owners.index &&
+           a->obstacle == b->obstacle;
 }
 
 /* Disconnects the slot, unless its joint is still the right one. Returns whether to connect it.
@@ -192,6 +199,8 @@ void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX]
     if (!found.any && !lan->rules)
         return;
 
+    if (lan->guard != NULL)
+        lan->forbidden = !lan->guard(lan->guard_context);
     bool has_uplink = take_uplink(lan);
     if (os_net_addresses(&lan->addresses, NULL) != PPN_OK)
         lan->addresses.count = 0;

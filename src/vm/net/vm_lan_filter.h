@@ -7,6 +7,8 @@
  * On a VLAN, no frame with a tag of its own passes, in either direction. A switch could remove the
  * outer tag and obey the inner one. The guest's replies to this machine's probes stay here, too.
  *
+ * On the untagged LAN the same holds unless the guest may use tags, but a priority tag (VLAN 0) passes.
+ *
  * On Wi-Fi only what is translated passes: IPv4 and ARP, and from the guest only with its own MAC
  * address. Without router advertisements it gets no IPv6 address that clients would try in vain.
  *
@@ -18,12 +20,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { VM_LAN_FILTER_LENGTH = 38 };
+enum { VM_LAN_FILTER_LENGTH = 40 };
 
 /* `wifi` and `vlan` exclude each other. */
 struct vm_lan_filter {
     const uint8_t *mac; /* the guest's */
-    bool wifi, vlan, closed, from_guest;
+    bool wifi, vlan, untagged, closed, from_guest;
 };
 
 /* Returns the length of the program, which is 0 if all frames may pass. */

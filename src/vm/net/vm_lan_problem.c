@@ -35,6 +35,8 @@ static void explain(const struct vm_lan *lan, const struct vm_lan_joint *joint,
                        "this machine has neither Wi-Fi nor a cable to an untagged network; "
                        "connect it, or move them");
         return;
+    case VM_LAN_ROUTER:
+        return;
     case VM_LAN_WIFI:
         (void)snprintf(cause, CAUSE_TEXT,
                        "Wi-Fi carries no VLANs; connect this machine by cable, or move them");
@@ -59,7 +61,8 @@ void vm_lan_problem(const struct vm_lan *lan, uint32_t slot, char text[static PP
 {
     const struct vm_lan_joint *joint = &lan->joints[slot];
     char cause[CAUSE_TEXT] = "";
-    if (joint->tap == 0 || joint->own != 0)
+    /* The pool reports an unknown router, with the step that accepts it. */
+    if (joint->tap == 0 || joint->own != 0 || joint->obstacle == VM_LAN_ROUTER)
         return;
 
     explain(lan, joint, cause);

@@ -20,6 +20,7 @@ enum { VM_LAN_PEERS_MAX = 3 };
 enum vm_lan_obstacle {
     VM_LAN_NO_OBSTACLE,
     VM_LAN_NO_UPLINK,
+    VM_LAN_ROUTER,     /* the pool does not know this network */
     VM_LAN_WIFI,       /* this and the following apply only to a VLAN */
     VM_LAN_UNDECLARED, /* it is not one of the machine's VLANs */
     VM_LAN_VLAN_DOWN,  /* the owner's interface for it is down */
@@ -31,7 +32,7 @@ struct vm_lan_joint {
     uint32_t tap, own, cable; /* interface indexes, which the kernel does not reuse */
     uint16_t vlan;
     struct os_net_vlan owners; /* the owner's interface for the VLAN, or zeros */
-    bool closed;
+    bool closed, passes_tags;
     enum vm_lan_obstacle obstacle;
     enum ppn_error error; /* of the attempt to connect; with this or an obstacle, own is zero */
 };
@@ -49,7 +50,11 @@ struct vm_lan_card {
     uint32_t stored;     /* the address that the tap's tag and the rules have */
     uint32_t searched;   /* how many addresses the guest was asked for */
     bool hears_requests; /* on `own` */
+    bool is_router;      /* the guest has used the address of this machine's gateway */
 };
+
+/* Whether guests may be connected to the network that this machine is on at this moment. */
+typedef bool vm_lan_guard_fn(void *context);
 
 /* Set `loop`, `round` and `closed`, and zero the rest. */
 struct vm_lan {
@@ -68,5 +73,9 @@ struct vm_lan {
     struct vm_lan_card cards[PPN_VMS_MAX];
     struct vm_lan_joint joints[PPN_VMS_MAX];
     const bool *closed; /* by slot: the guest can only be a client (vm_nic_close_ports) */
+    bool passes_tags[PPN_VMS_MAX]; /* by slot: the guest may tag its own frames */
+    vm_lan_guard_fn *guard;        /* without one, `forbidden` stays as it is */
+    void *guard_context;
+    bool forbidden;                     /* the guard's last answer */
     char problem[PPN_FAILURE_TEXT_MAX]; /* why some VM is not on the LAN, or "" */
 };

@@ -99,7 +99,10 @@ static void on_guest(void *context, uint16_t protocol, const uint8_t from[static
     uint32_t sender = protocol == OS_LINK_ARP ? vm_packet_arp_sender(packet) : 0;
     if (protocol == OS_LINK_IPV4)
         vm_dhcp_requested(nic->mac, packet, &nic->probe.expected);
-    if (memcmp(from, nic->mac, sizeof(nic->mac)) != 0 || !may_have(nic, sender))
+    if (memcmp(from, nic->mac, sizeof(nic->mac)) != 0)
+        return;
+    nic->is_router |= nic->vlan == 0 && sender != 0 && sender == nic->lan->host.router;
+    if (!may_have(nic, sender))
         return;
     vm_lan_probe_guest(&nic->probe, sender);
     settle(nic);
@@ -205,6 +208,8 @@ static void run_round(struct vm_lan_card *nic)
         ask_guest(nic, nic->probe.expected);
     for (uint32_t i = 0; round.search && i < VM_LAN_SEARCH_ADDRESSES; i++)
         ask_guest(nic, lan->host.address ^ (nic->searched++ & ~lan->host.mask));
+    if (round.search && !nic->is_router)
+        ask_guest_as(nic, lan->host.mac, lan->host.address, lan->host.router);
     if (round.announce)
         ask_lan(nic, nic->probe.address);
     if (round.ask_lan)

@@ -766,8 +766,37 @@ void vm_nic_lan_vlans(struct vm_nic *nic, const struct ppn_vlans *vlans)
         return;
 
     nic->lan.vlans = *vlans;
+    vm_nic_lan_review(nic);
+}
+
+void vm_nic_lan_tags(struct vm_nic *nic, uint32_t slot, bool pass)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (nic->lan.passes_tags[slot] == pass)
+        return;
+
+    nic->lan.passes_tags[slot] = pass;
+    vm_nic_lan_review(nic);
+}
+
+void vm_nic_lan_guard(struct vm_nic *nic, vm_lan_guard_fn *guard, void *context)
+{
+    nic->lan.guard = guard;
+    nic->lan.guard_context = context;
+}
+
+void vm_nic_lan_review(struct vm_nic *nic)
+{
     if (nic->rules)
         vm_lan_mend(&nic->lan, nic->present);
+}
+
+const uint8_t *vm_nic_guest_router(const struct vm_nic *nic)
+{
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+        if (nic->lan.cards[slot].is_router)
+            return nic->lan.cards[slot].mac;
+    return NULL;
 }
 
 void vm_nic_lan_reported(struct vm_nic *nic, const uint8_t mac[static 6], uint32_t address)
@@ -785,7 +814,8 @@ enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,
     if (error)
         return error;
     vm_lan_mend(&nic->lan, nic->present);
-    if (nic->lan.joints[slot].own != 0 || nic->away[slot])
+    if (nic->lan.joints[slot].own != 0 || nic->away[slot] ||
+        nic->lan.joints[slot].obstacle == VM_LAN_ROUTER)
         return PPN_OK;
 
     char problem[PPN_FAILURE_TEXT_MAX] = "";

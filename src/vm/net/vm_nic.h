@@ -143,6 +143,14 @@ struct ppn_lan_status vm_nic_lan_status(const struct vm_nic *nic, uint32_t slot)
 void vm_nic_lan_peers(struct vm_nic *nic, const uint32_t peers[static VM_LAN_PEERS_MAX]);
 /* Sets the VLANs that this machine's cable carries. Guests on any other VLAN are disconnected. */
 void vm_nic_lan_vlans(struct vm_nic *nic, const struct ppn_vlans *vlans);
+/* Sets whether the guest may send and receive frames with VLAN tags on the untagged LAN. */
+void vm_nic_lan_tags(struct vm_nic *nic, uint32_t slot, bool pass);
+/* Sets the function that is asked before any LAN interface is connected, or stays connected. */
+void vm_nic_lan_guard(struct vm_nic *nic, vm_lan_guard_fn *guard, void *context);
+/* Call it when the guard's answer has changed. */
+void vm_nic_lan_review(struct vm_nic *nic);
+/* The MAC address of a guest here that uses the address of this machine's gateway, or NULL. */
+const uint8_t *vm_nic_guest_router(const struct vm_nic *nic);
 /* Says which address a machine has reported for the LAN interface with this MAC address. If that
  * guest is here or arriving, it is asked for the address, which is a number. */
 void vm_nic_lan_reported(struct vm_nic *nic, const uint8_t mac[static 6], uint32_t address);

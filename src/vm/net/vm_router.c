@@ -19,8 +19,10 @@ bool vm_router_update(struct vm_router *router)
         router->name[0] = '\0';
 
     uint32_t gateway = ppn_read_u32(router->route.gateway + 12);
-    if (gateway != 0 && os_neighbour_mac(router->route.interface, router->route.gateway, mac))
+    if (gateway != 0 && os_neighbour_mac(router->route.interface, router->route.gateway, mac)) {
         ppn_router_text(gateway, mac, router->name);
+        memcpy(router->mac, mac, sizeof(mac));
+    }
 
     return strcmp(before.name, router->name) != 0 ||
            strcmp(before.route.interface, router->route.interface) != 0;

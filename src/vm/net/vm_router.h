@@ -10,6 +10,7 @@
 struct vm_router {
     struct os_net_route route;
     char name[PPN_ROUTER_TEXT]; /* as ppn_router_text writes it; "": unknown */
+    uint8_t mac[6];             /* valid if it has a name */
 };
 
 /* Reads the kernel's tables without waiting, and sends an ARP request if they do not have the

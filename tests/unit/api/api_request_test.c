@@ -536,7 +536,7 @@ Test(golden, vms)
         "\"sealed\":false,\"update\":\"off\",\"sync\":false,"
         "\"rescue\":false,\"thin\":false,\"tags\":[],\"priority\":0,"
         "\"io_limit_bytes_per_s\":0,\"iops_limit\":0,\"min_memory_bytes\":0,"
-        "\"outbound\":[],\"no_internet\":false,\"vlan\":0,\"node\":"
+        "\"outbound\":[],\"no_internet\":false,\"vlan\":0,\"vlan_tags\":\"unset\",\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"

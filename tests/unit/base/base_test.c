@@ -160,7 +160,7 @@ Test(features, keep_the_bits_and_names_that_other_nodes_read)
         "backup-verification", "recovery", "recovery-points", "scrub",
         "lan-changes", "rescue", "thin-disks", "tags", "data-disks", "cpu-profiles",
         "windows-devices", "selftest", "priority", "io-limits", "min-memory", "firewall",
-        "vlan"};
+        "vlan", "routers"};
     size_t bit = 0;
     for (ppn_feature_set left = PPN_FEATURES_ALL; left != 0; left &= left - 1)
         cr_assert_str_eq(ppn_feature_name(left), names[bit++]);

@@ -67,3 +67,36 @@ Test(vlans, a_vlan_implies_the_lan_interface_and_ends_with_it)
     cr_assert_eq(ppn_vm_config_change(&config, &change, NULL), PPN_OK);
     cr_expect(!config.demand.lan && config.demand.vlan == 0);
 }
+
+static enum ppn_error change_field(struct ppn_vm_config *config, const char *key,
+                                   struct ppn_demand to)
+{
+    struct ppn_vm_change change = {.fields = ppn_vm_field_bit(key), .to.demand = to};
+    return ppn_vm_config_change(config, &change, nullptr);
+}
+
+Test(vlans, only_a_request_lets_a_new_interface_pass_tags)
+{
+    const struct ppn_demand lan = {.lan = true}, all = {.vlan_tags = PPN_VLAN_TAGS_PASS}, none = {};
+    struct ppn_vm_config config = {.demand = {.isolation_min = PPN_ISOLATION_KVM}};
+    cr_assert_eq(change_field(&config, "vlan_tags", all), PPN_OK);
+    cr_expect(ppn_demand_passes_tags(&config.demand));
+
+    cr_assert_eq(change_field(&config, "lan", none), PPN_OK);
+    cr_assert_eq(change_field(&config, "lan", lan), PPN_OK);
+    cr_expect_eq(config.demand.vlan_tags, PPN_VLAN_TAGS_DROP);
+
+    cr_assert_eq(change_field(&config, "vlan", (struct ppn_demand){.vlan = 20}), PPN_OK);
+    cr_expect_eq(change_field(&config, "vlan_tags", all), PPN_ERROR_INVALID);
+}
+
+Test(vlans, an_older_interface_passes_tags_until_its_vlan_is_set)
+{
+    struct ppn_vm_config config = {.demand = {.isolation_min = PPN_ISOLATION_KVM, .lan = true}};
+    cr_assert_eq(change_field(&config, "lan", (struct ppn_demand){.lan = true}), PPN_OK);
+    cr_assert_eq(change_field(&config, "priority", (struct ppn_demand){.priority = 1}), PPN_OK);
+    cr_expect(ppn_demand_passes_tags(&config.demand));
+
+    cr_assert_eq(change_field(&config, "vlan", (struct ppn_demand){}), PPN_OK);
+    cr_expect_not(ppn_demand_passes_tags(&config.demand));
+}

@@ -411,6 +411,39 @@ Test(evaluate, a_machine_without_the_vlan_of_its_vm)
     RAISED("vlan-missing");
 }
 
+Test(evaluate, a_machine_behind_an_unknown_router)
+{
+    WITH(load.router = PPN_ROUTER_UNKNOWN, load.lan_network = 1);
+    cr_expect_eq(RAISED("unknown-router")->row, PROBLEM_ROUTER_UNKNOWN);
+
+    WITH(info.status.report.lan.state = PPN_LAN_DISCONNECTED, load.router = PPN_ROUTER_WAITING);
+    cr_expect_not_null(
+        strstr(WORDS(RAISED("unknown-router"), FIX), "address attic --accept-router"));
+    cr_expect_eq(alert(ALERT_LAN, true), ALERT_BAD);
+    NOT_RAISED("lan-unreachable");
+
+    uint32_t count = list.count;
+    struct problem_port port = {{.name = "web"}, "closed", "", 80, 80, .withheld_by = "attic"};
+    problem_judge_port(&list, &port);
+    cr_expect_eq(list.count, count, "a VM has this problem once");
+    forget_problems();
+    problem_judge_port(&list, &port);
+    RAISED("unknown-router");
+}
+
+Test(evaluate, an_older_lan_interface_passes_tags)
+{
+    WITH(info.config.demand.lan = true);
+    cr_expect_eq(RAISED("vlan-tags")->row, PROBLEM_VLAN_TAGS_OLD_NODE);
+    WITH(profile.features = PPN_FEATURES_ALL);
+    cr_expect_not_null(strstr(WORDS(RAISED("vlan-tags"), FIX), "ppn change web --no-vlan"));
+
+    WITH(info.config.demand.vlan_tags = PPN_VLAN_TAGS_PASS);
+    NOT_RAISED("vlan-tags");
+    WITH(info.config.demand.vlan_tags = PPN_VLAN_TAGS_UNSET, info.config.demand.vlan = 20);
+    NOT_RAISED("vlan-tags");
+}
+
 Test(evaluate, outbound_rules_that_do_not_apply)
 {
     WITH(info.config.demand.firewall = (struct ppn_firewall){.outbound = "192.168.1.50"});

@@ -357,6 +357,9 @@ Test(vm_fields, a_change_is_atomic)
             }
             if (field->valid == ppn_router_valid && after.demand.firewall.outbound[0] == '\0')
                 cr_assert(ppn_field_is_zero(field, &after));
+            else if (strcmp(field->key, "vlan_tags") == 0 &&
+                     change.to.demand.vlan_tags != PPN_VLAN_TAGS_PASS)
+                cr_assert(!(change.fields >> i & 1) || !ppn_demand_passes_tags(&after.demand));
             else if (change.fields >> i & 1)
                 cr_assert(ppn_field_equal(field, &after, &change.to), "%s", field->key);
             if (field->change == PPN_CHANGE_NEVER && !follows_cd(field, change.fields))

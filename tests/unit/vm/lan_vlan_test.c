@@ -42,17 +42,20 @@ static bool passes(struct vm_lan_filter filter, const uint8_t to[static 6], uint
     return size != TC_ACT_SHOT;
 }
 
-Test(lan_vlan, tags_pass_only_without_a_vlan)
+Test(lan_vlan, tags_pass_only_where_they_are_allowed)
 {
     static const uint16_t tags[] = {ETH_P_8021Q, ETH_P_8021AD, ETH_P_QINQ1};
 
     for (int from_guest = 0; from_guest <= 1; from_guest++) {
         struct vm_lan_filter vlan = {.vlan = true, .from_guest = from_guest};
+        struct vm_lan_filter untagged = {.untagged = true, .from_guest = from_guest};
         for (size_t i = 0; i < sizeof(tags) / sizeof(*tags); i++) {
             cr_assert_not(passes(vlan, other_mac, tags[i]));
+            cr_assert_not(passes(untagged, other_mac, tags[i]));
             cr_assert(passes((struct vm_lan_filter){.from_guest = from_guest}, other_mac, tags[i]));
         }
         cr_assert(passes(vlan, other_mac, ETH_P_IP) && passes(vlan, other_mac, ETH_P_IPV6));
+        cr_assert(passes(untagged, other_mac, ETH_P_IPV6));
     }
 }
 

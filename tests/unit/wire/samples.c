@@ -110,7 +110,8 @@ struct ppn_load sample_load(bool maximal)
             UINT64_MAX,        UINT64_MAX, UINT64_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX,
             PPN_POWER_BATTERY, 255,        UINT16_MAX, true,       true,       true,
             true,              true,       true,       true,       true,       true,
-            UINT32_MAX,        UINT32_MAX, UINT64_MAX, {{1 << 20}}};
+            UINT32_MAX,        UINT32_MAX, UINT64_MAX, {{1 << 20}},
+            PPN_ROUTER_UNKNOWN};
     return load;
 }
 

@@ -10,6 +10,7 @@ import { LockedDiskDialog } from "../screens/machines/LockedDiskDialog.tsx";
 import { RebootDialog } from "../screens/machines/RebootDialog.tsx";
 import { RevokeDialog } from "../screens/machines/RevokeDialog.tsx";
 import { RightsDialog } from "../screens/machines/RightsDialog.tsx";
+import { AcceptRouter } from "../screens/machines/RouterDialog.tsx";
 import { SelftestDialog } from "../screens/machines/SelftestDialog.tsx";
 import { FailoverDialog } from "../screens/machines/FailoverDialog.tsx";
 import { UnlockDialog } from "../screens/machines/UnlockDialog.tsx";
@@ -19,6 +20,7 @@ import { StartAnyway, StartFromReplica } from "../screens/vm/Corrupt.tsx";
 import { CreateReplicas } from "../screens/vm/CreateReplicas.tsx";
 import { RemoveReplica } from "../screens/vm/Rewound.tsx";
 import { GrowDisk } from "../screens/vm/DiskSpaceCard.tsx";
+import { DropTags, PassTags } from "../screens/vm/LanInterface.tsx";
 import { Thaw } from "../screens/vm/State.tsx";
 import { SyncDialog } from "../screens/vm/Sync.tsx";
 import { VlansDialog } from "../screens/machines/VlansDialog.tsx";
@@ -34,6 +36,7 @@ const OF_MACHINE = {
   reboot: RebootDialog,
   revoke: RevokeDialog,
   rights: RightsDialog,
+  router: AcceptRouter,
   takeover: FailoverDialog,
   unlock: UnlockDialog,
   vlans: VlansDialog,
@@ -68,8 +71,8 @@ function Opened({ opening }: { opening: Opening }) {
   }
   if (dialog === "remove-replica") return <RemoveReplica id={subject} problem={problem} onClose={onClose} />;
   if (dialog === "protect") return <CreateReplicas names={problem?.values.vms ?? [subject]} onClose={onClose} />;
-  if (dialog === "thaw" || dialog === "grow-disk" || dialog === "sync") {
-    const OfVm = { thaw: Thaw, "grow-disk": GrowDisk, sync: SyncDialog }[dialog];
+  if (dialog === "thaw" || dialog === "grow-disk" || dialog === "sync" || dialog === "drop-tags" || dialog === "pass-tags") {
+    const OfVm = { thaw: Thaw, "grow-disk": GrowDisk, sync: SyncDialog, "drop-tags": DropTags, "pass-tags": PassTags }[dialog];
     const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
     return vm ? <OfVm vm={vm} onClose={onClose} /> : gone;
   }

@@ -11,14 +11,17 @@ export type DialogName =
   | "admit"
   | "dismiss-conflict"
   | "drain"
+  | "drop-tags"
   | "grow-disk"
   | "invite"
   | "journal"
+  | "pass-tags"
   | "protect"
   | "reboot"
   | "remove-replica"
   | "revoke"
   | "rights"
+  | "router"
   | "selftest"
   | "start-anyway"
   | "start-from-replica"
@@ -69,6 +72,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "start-from-replica": { button: "Start from the replica", dialog: "start-from-replica", right: "operate", of: "vm" },
   drain: forNode("Move all VMs", "drain", "operate"),
   uncordon: link("Uncordon {node}", "machines", "{node}"),
+  "accept-router": forNode("Accept the router", "router", "operate"),
   "add-vlan": forNode("Change the VLANs", "vlans", "operate"),
   reboot: forNode("Reboot", "reboot", "own"),
   "reboot-shut-down": forNode("Reboot", "reboot", "own"),
@@ -156,6 +160,8 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   import: NONE,
   clone: atVm("Clone", "clone"),
   "new-mac": atVm("Change the MAC address of", "details"),
+  "drop-tags": { button: "Drop the tags", dialog: "drop-tags", right: "operate", of: "vm" },
+  "pass-tags": { button: "Allow the tags", dialog: "pass-tags", right: "operate", of: "vm" },
   "add-lan": atVm("Add a LAN interface to", "details"),
   "remove-lan": atVm("Remove the LAN interface of", "details"),
   eject: atVm("Eject the ISO from", "details"),

@@ -122,6 +122,8 @@ const MACHINES = {
   "set rights": "change the permissions of {subject:a machine or device}",
   "set address": `set the address of ${MACHINE}`,
   "set labels": "change the labels of a machine",
+  "accept router": `accept the router of ${MACHINE}`,
+  "refuse router": `refuse the router of ${MACHINE}`,
   "set VLANs": `set the VLANs of ${MACHINE}`,
   cordon: `stop placing new VMs on ${MACHINE}`,
   uncordon: `allow new VMs on ${MACHINE}`,

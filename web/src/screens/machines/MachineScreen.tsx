@@ -27,6 +27,7 @@ import { RebootDialog } from "./RebootDialog.tsx";
 import { RevokeDialog } from "./RevokeDialog.tsx";
 import { RightsDialog } from "./RightsDialog.tsx";
 import { FailoverDialog } from "./FailoverDialog.tsx";
+import { Router } from "./RouterDialog.tsx";
 import { Vlans } from "./VlansDialog.tsx";
 
 const ROWS_AT_FIRST = 8;
@@ -166,6 +167,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
             machine.power !== "unknown" &&
               `${capital(machine.power ?? "")}${machine.battery_minutes && !isDown(machine) ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`,
           ],
+          ["Router", machine.router && <Router machine={machine} state={machine.router} />],
           ["VLANs", showsVlans && <Vlans machine={machine} />],
           ["Permissions", machine.rights?.replaceAll(",", ", ")],
           [

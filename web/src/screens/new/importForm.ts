@@ -36,7 +36,8 @@ export const networkOf = ({ lan, noInternet }: ImportForm) => ({
 
 /** Returns the parameters, each with a leading "&". */
 export function optionsOf(form: ImportForm, isOva: boolean): string {
-  const { lan = false, mac = "", vlan, no_internet = false } = networkOf(form);
+  const { no_internet = false, ...network } = networkOf(form);
+  const { lan, mac, vlan } = typedLan(network);
   const { cpus, windows, thin, emulation } = form;
   const memory = form.memory && `${memoryMib(form)}M`;
   const flags = { from_ovf: isOva && form.fromOvf, lan, no_lan: !lan, no_internet, windows, thin, emulation, stopped: !form.start };
@@ -46,7 +47,7 @@ export function optionsOf(form: ImportForm, isOva: boolean): string {
     cpus,
     memory,
     mac,
-    vlan: vlan || "",
+    vlan,
     system_disk: form.systemDisk,
     ...(form.allowRented && { allow_rented: true }),
   })

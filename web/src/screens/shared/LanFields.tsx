@@ -5,7 +5,7 @@ import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Button, Checkbox, Note, TextField } from "../../ui/index.ts";
 import { opened } from "../../ui/Advice.tsx";
-import { carries, readVlans, type TypedLan, typedLan, VLAN_MAX, vlanObstacle } from "./lan.ts";
+import { ALL_VLANS, carries, readVlans, type TypedLan, typedLan, VLAN_MAX, vlanObstacle } from "./lan.ts";
 
 const BUTTONS_MAX = 4;
 
@@ -74,7 +74,7 @@ export function LanFields({ value, node, restores, onChange }: Props) {
           onInput={(mac) => onChange({ ...value, mac })}
         />
       )}
-      {value.lan && supportsVlans && (
+      {value.lan && supportsVlans && value.vlan !== ALL_VLANS && (
         <TextField
           label="VLAN"
           type="number"
@@ -84,6 +84,14 @@ export function LanFields({ value, node, restores, onChange }: Props) {
           hint={`Leave this empty unless your network is divided into VLANs.${restores ? " To remove the backup’s VLAN, enter 0." : ""}`}
           value={value.vlan}
           onInput={(typed) => onChange({ ...value, vlan: typed })}
+        />
+      )}
+      {value.lan && supportsVlans && vlan === undefined && (
+        <Checkbox
+          label="Let the guest tag its own frames"
+          hint="Only routers and firewalls need this. The guest can then join every tagged network on its machine’s switch port."
+          checked={value.vlan === ALL_VLANS}
+          onChange={(all) => onChange({ ...value, vlan: all ? ALL_VLANS : "" })}
         />
       )}
       {value.lan && vlan !== undefined && <Carriers vlan={vlan} node={node} />}

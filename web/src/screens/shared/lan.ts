@@ -2,17 +2,26 @@
 import type { Machine, Vm } from "../../api/schema.ts";
 
 export const VLAN_MAX = 4094;
+/** The guest tags its own frames, as with `--vlan all`. */
+export const ALL_VLANS = "all";
 
 export interface TypedLan {
   lan: boolean;
   /** If empty, PPN chooses an address. */
   mac: string;
+  /** A number, nothing, or ALL_VLANS. */
   vlan: string;
 }
 
-type Lan = Pick<Vm, "lan" | "mac" | "vlan">;
+type Lan = Pick<Vm, "lan" | "mac" | "vlan" | "vlan_tags">;
 
-export const typedLan = ({ lan, mac, vlan }: Lan): TypedLan => ({ lan: lan === true, mac: mac ?? "", vlan: vlan ? String(vlan) : "" });
+export const typedLan = ({ lan, mac, vlan, vlan_tags }: Lan): TypedLan => ({
+  lan: lan === true,
+  mac: mac ?? "",
+  vlan: vlan ? String(vlan) : vlan_tags === "pass" ? ALL_VLANS : "",
+});
+
+export const vlanFields = (vlan: string): Lan => (vlan === ALL_VLANS ? { vlan: 0, vlan_tags: "pass" } : { vlan: Number(vlan) });
 
 /** Returns only the fields that differ from `before`, because an older machine would reject the request if it had the others. */
 export function lanChanges(before: Lan, typed: TypedLan): Lan {
@@ -22,7 +31,7 @@ export function lanChanges(before: Lan, typed: TypedLan): Lan {
   return {
     ...(typed.lan !== before.lan && { lan: typed.lan }),
     ...(typed.lan && mac !== old.mac && { mac }),
-    ...(typed.lan && typed.vlan !== old.vlan && { vlan: Number(typed.vlan) }),
+    ...(typed.lan && typed.vlan !== old.vlan && vlanFields(typed.vlan)),
   };
 }
 

@@ -78,7 +78,7 @@ export function Rename({ vm, onClose }: VmDialog) {
 
 /** A clone has the network settings of the original, apart from its MAC address. */
 function useCloneNetwork(vm: Vm) {
-  const original = { lan: vm.lan === true, vlan: vm.vlan };
+  const original = { lan: vm.lan === true, vlan: vm.vlan, vlan_tags: vm.vlan_tags };
   const [lan, setLan] = useState(typedLan(original));
   const [firewall, setFirewall] = useState(typedFirewall(vm));
   const restricted = isRestricted(firewall);

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import type { Vm } from "../../api/schema.ts";
 import { FormDialog, Note } from "../../ui/index.ts";
 import { isRestricted, typedFirewall } from "../shared/firewall.ts";
-import { lanChanges, typedLan } from "../shared/lan.ts";
+import { ALL_VLANS, lanChanges, typedLan, vlanFields } from "../shared/lan.ts";
 import { LanFields } from "../shared/LanFields.tsx";
 import { Opens } from "../shared/Opens.tsx";
 import { change } from "./Changes.tsx";
@@ -25,6 +25,32 @@ function ChangeLan({ vm, onClose }: VmDialog) {
       {changes.lan && vm.no_cloud_init && !vm.windows && (
         <Note>This VM does not use cloud-init, so you need to set up its second network interface (usually enp0s6) yourself.</Note>
       )}
+    </FormDialog>
+  );
+}
+
+export function DropTags({ vm, onClose }: VmDialog) {
+  return (
+    <FormDialog
+      title={`Drop the VLAN tags of ${vm.name}?`}
+      action="Drop the tags"
+      onClose={onClose}
+      onSubmit={() => change(vm, vlanFields(""))}
+    >
+      <p>The VM keeps running, and stays on the office network. If it is a router or a firewall, it loses its VLANs.</p>
+    </FormDialog>
+  );
+}
+
+export function PassTags({ vm, onClose }: VmDialog) {
+  return (
+    <FormDialog
+      title={`Let ${vm.name} use VLAN tags?`}
+      action="Allow the tags"
+      onClose={onClose}
+      onSubmit={() => change(vm, vlanFields(ALL_VLANS))}
+    >
+      <p>Anyone who controls this VM can join every VLAN on its machine’s switch port.</p>
     </FormDialog>
   );
 }

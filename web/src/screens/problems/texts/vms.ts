@@ -120,6 +120,35 @@ export const VMS: Texts = {
     says: "Give one of them another address and restart it, so that both can use the office network.",
     more: "[The address is {mac}.]",
   },
+  "unknown-router": {
+    title: "{name} is closed to the network of {node}",
+    says: "PPN does not know the router there, so accept it only if that is your own network.",
+    more: "A laptop that is away offers its VMs again when it returns, and so does a machine whose router is still starting.",
+    other: MOVE_INSTEAD,
+    cases: [
+      {
+        when: { subject: "node" },
+        title: "{name} is on an unknown network",
+        says: "It offers no VMs or ports there, so accept its router if that is your own network.",
+        more: "",
+        other: "",
+      },
+    ],
+  },
+  "vlan-tags": {
+    title: "{name} can join any VLAN",
+    says: "Unless it is a router or a firewall, drop its VLAN tags.",
+    more: "Its LAN interface was added by an older version of PPN, which let every guest tag its own frames.",
+    other: "If the guest needs its tags, allow them.",
+    cases: [
+      {
+        when: { next: "move-away" },
+        says: "Upgrade PPN on {node}, which cannot drop its VLAN tags yet, or move the VM.",
+        more: "",
+        other: "",
+      },
+    ],
+  },
   "vlan-missing": {
     title: "{name} is disconnected from its VLAN",
     says: "If the switch port of {node} carries the VLAN[ {vlan}], add it to the machine's VLANs.",

@@ -1,0 +1,393 @@
+// SPDX-License-Identifier: ISC
+#include "address/routers.h"
+
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "address/core/routers.h"
+#include "admission/admission.h"
+#include "base/endpoint.h"
+#include "base/hash.h"
+#include "base/log.h"
+#include "encryption/keys/core/release.h"
+#include "encryption/keys/router.h"
+#include "host/facts.h"
+#include "node/mesh/mesh.h"
+#include "node/reach/answering.h"
+#include "node/reach/publish.h"
+#include "node/vms/directory.h"
+#include "os/os_poll.h"
+#include "vm/host/vm_host.h"
+#include "vm/net/vm_nic.h"
+#include "vm/net/vm_router.h"
+
+enum {
+    TICK_S = 3,
+    ASK_AGAIN_MS = 200,     /* while a router may be about to answer */
+    ADJACENT_WITHIN_S = 15, /* an idle path is tested every 10 s */
+    MEMBERS_MAX = 256,      /* in a larger pool, no router is accepted for all machines at once */
+    STORED_VERSION = 1
+};
+
+static const char stored_key[] = "routers";
+
+struct stored {
+    uint64_t version;
+    struct ppn_node_id self;
+    /* The salt of the keys' own fingerprints, so that these tell a thief nothing more. */
+    struct ppn_node_id salt;
+    struct routers_record record;
+};
+
+_Static_assert(sizeof(struct stored) == 408, "it is stored as it is, and has no padding");
+
+struct node_routers {
+    const struct node_flows *flows;
+    node_routers_history_fn *history;
+    void *context;
+    struct os_timer timer;
+    struct os_net_watch *watch;
+    struct os_closure apply;
+    uint64_t boot; /* a hash of the kernel's boot id */
+
+    struct vm_router router;
+    char interface[OS_INTERFACE_NAME_MAX + 1]; /* the last one that had the default route */
+    struct ppn_instant link_changed;
+    struct routers_view view;
+    uint32_t guests[PPN_VMS_MAX];
+    struct routers_member members[MEMBERS_MAX + 1];
+    uint64_t closed_members; /* a digest of the members that offer no services */
+
+    struct routers core;
+    struct ppn_node_id salt;
+    struct stored saved; /* what the store has, or is about to have */
+};
+
+/* ---- the store ---- */
+
+static struct ppn_slice key(void)
+{
+    return ppn_slice(stored_key, strlen(stored_key));
+}
+
+static void load(struct node_routers *routers)
+{
+    const struct node_pool *pool = routers->flows->pool;
+    struct stored stored = {};
+    size_t size = 0;
+    enum ppn_error error =
+        store_get_copy(pool->store, STORE_META, key(), &stored, sizeof(stored), &size);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return;
+
+    if (error != PPN_OK || size != sizeof(stored) || stored.version != STORED_VERSION) {
+        ppn_log(PPN_LOG_WARN, "router", "text=\"the list of known routers cannot be read\"");
+        routers->core.record.recorded = 1;
+    } else if (ppn_node_id_equal(&stored.self, &pool->identity.id)) {
+        routers->saved = stored;
+        routers->salt = stored.salt;
+        routers->core.record = stored.record;
+    }
+}
+
+/* The store reports its own errors. This checks the result by reading it back, which needs no
+ * callback that could outlive the service. */
+static bool is_saved(const struct node_routers *routers, const struct stored *wanted)
+{
+    struct stored stored = {};
+    size_t size = 0;
+    return store_get_copy(routers->flows->pool->store, STORE_META, key(), &stored, sizeof(stored),
+                          &size) == PPN_OK &&
+           memcmp(&stored, wanted, sizeof(stored)) == 0;
+}
+
+static void save(struct node_routers *routers, bool verify)
+{
+    const struct node_pool *pool = routers->flows->pool;
+    struct stored now = {STORED_VERSION, pool->identity.id, routers->salt, routers->core.record};
+    if (!now.record.recorded ||
+        (memcmp(&now, &routers->saved, sizeof(now)) == 0 && (!verify || is_saved(routers, &now))))
+        return;
+
+    struct store_batch batch;
+    routers->saved = now;
+    store_batch_init(&batch);
+    store_batch_put(&batch, STORE_META, key(), ppn_slice(&now, sizeof(now)));
+    store_commit(pool->store, &batch, NULL, NULL);
+}
+
+/* ---- what this machine sees ---- */
+
+static uint64_t hash_of(uint64_t seed, const void *bytes, size_t size)
+{
+    return ppn_hash64((struct ppn_hash_key){seed, 0}, ppn_slice(bytes, size));
+}
+
+static uint32_t fingerprint_of(const struct node_routers *routers,
+                               const uint8_t mac[static PPN_MAC_SIZE])
+{
+    struct ppn_hash hash =
+        node_router_hash(&routers->flows->pool->network, routers->router.route.gateway, mac);
+    return keys_fingerprint(&hash, &routers->salt);
+}
+
+/* A machine that has lost its default route is still on the same link. */
+static uint64_t read_link(struct node_routers *routers)
+{
+    if (routers->router.route.interface[0] != '\0')
+        memcpy(routers->interface, routers->router.route.interface, sizeof(routers->interface));
+    if (routers->interface[0] == '\0')
+        return 0;
+
+    uint32_t link[] = {if_nametoindex(routers->interface),
+                       os_net_carrier_changes(routers->interface)};
+    return link[0] != 0 ? hash_of(routers->boot, link, sizeof(link)) | 1 : 0;
+}
+
+/* A rented machine could list a VM with any MAC address. */
+static bool note_vm(void *context, const struct node_vm *vm)
+{
+    struct node_routers *routers = context;
+    const struct node_pool *pool = routers->flows->pool;
+    const struct vm_address *address = &vm->info.status.address;
+    struct routers_view *view = &routers->view;
+    struct node_member host;
+    if (!vm_address_on_lan(address) || vm->info.status.state == PPN_VM_TRASHED)
+        return true;
+
+    if (view->answered)
+        view->is_pool_vm = memcmp(address->lan_mac, routers->router.mac, PPN_MAC_SIZE) == 0 &&
+                           node_member_by_id(pool, &vm->node, &host) &&
+                           (host.rights & PPN_RIGHT_RENTED) == 0;
+    else if (ppn_node_id_equal(&vm->node, &pool->identity.id) && view->guest_count < PPN_VMS_MAX)
+        routers->guests[view->guest_count++] = fingerprint_of(routers, address->lan_mac);
+    return !view->is_pool_vm;
+}
+
+/* Only the network of the default route counts, because a machine may have others. */
+static bool is_adjacent(const struct node_routers *routers, const struct os_net_lan *lan,
+                        const struct ppn_node_id *id)
+{
+    const struct node_flows *flows = routers->flows;
+    if (!node_member_alive(flows->pool, id))
+        return false;
+
+    const struct path_candidate *path = node_mesh_proven_path(flows->mesh, id);
+    return path != NULL && path->class < PATH_RELAY &&
+           node_mesh_on_link(flows->mesh, path->endpoint.address) &&
+           (!ppn_address_is_ipv4(path->endpoint.address) ||
+            ((ppn_read_u32(path->endpoint.address + 12) ^ lan->address) & lan->mask) == 0) &&
+           ppn_due(routers->link_changed, path->proven_at) &&
+           !ppn_due(ppn_after(path->proven_at, ppn_seconds(ADJACENT_WITHIN_S)),
+                    os_now(flows->pool->loop));
+}
+
+static void read_members(struct node_routers *routers, const struct os_net_lan *lan)
+{
+    const struct node_pool *pool = routers->flows->pool;
+    struct routers_view *view = &routers->view;
+    struct node_member member;
+
+    for (uint32_t cursor = 0;
+         view->member_count <= MEMBERS_MAX && node_member_next(pool, &cursor, &member);) {
+        if ((member.rights & PPN_RIGHT_RENTED) != 0 ||
+            ppn_node_id_equal(&member.id, &pool->identity.id))
+            continue;
+
+        /* The entry after the limit stands for all further members, of which nothing is known. */
+        struct ppn_load load = view->member_count < MEMBERS_MAX ? node_load_by_id(pool, &member.id)
+                                                                : (struct ppn_load){};
+        routers->members[view->member_count++] =
+            (struct routers_member){.tag = ppn_read_u64(member.id.bytes) | 1,
+                                    .state = load.router,
+                                    .network = load.lan_network,
+                                    .adjacent = load.router != PPN_ROUTER_UNREPORTED &&
+                                                is_adjacent(routers, lan, &member.id)};
+    }
+}
+
+static void look(struct node_routers *routers)
+{
+    static const uint8_t no_mac[PPN_MAC_SIZE];
+    const struct node_flows *flows = routers->flows;
+    const struct vm_nic *nic = vm_host_nic(flows->host);
+    const struct os_net_lan lan = os_net_lan();
+    struct routers_view *view = &routers->view;
+
+    (void)vm_router_update(&routers->router);
+    bool answered = routers->router.name[0] != '\0';
+    const uint8_t *guest = nic != NULL ? vm_nic_guest_router(nic) : NULL;
+    *view = (struct routers_view){
+        .link = read_link(routers),
+        .network = lan.address & lan.mask,
+        .fingerprint = fingerprint_of(routers, answered ? routers->router.mac : no_mac),
+        .answered = answered,
+        .guest_router = guest != NULL ? fingerprint_of(routers, guest) : 0,
+        .guests = routers->guests,
+        .members = routers->members};
+
+    if (view->link != routers->core.link)
+        routers->link_changed = os_now(flows->pool->loop);
+    /* The list of VMs is long, and is not needed behind the usual router or without a gateway. */
+    if (lan.router != 0 &&
+        (!answered || view->fingerprint != routers->core.record.known[0].fingerprint))
+        node_vm_each(flows->directory, note_vm, routers);
+    read_members(routers, &lan);
+}
+
+/* ---- the decision ---- */
+
+/* A rented machine offers nothing to a LAN, and its provider may replace its router at any time. */
+static bool is_watched(struct node_routers *routers)
+{
+    const struct node_pool *pool = routers->flows->pool;
+    struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX];
+    struct node_member self;
+    bool member = node_member_by_id(pool, &pool->identity.id, &self);
+
+    if (member && ppn_node_id_is_zero(&routers->salt))
+        routers->salt = ids[admission_identities(pool->log, &self.id, ids) - 1];
+    return member ? (self.rights & PPN_RIGHT_RENTED) == 0 : routers->core.record.recorded != 0;
+}
+
+static void report(const struct node_routers *routers, enum routers_reason reason)
+{
+    static const char *const notes[] = {
+        [ROUTERS_FIRST] = "it is the first one that this machine has recorded",
+        [ROUTERS_POOL_VM] = "it is one of the pool's VMs",
+        [ROUTERS_ADJACENT] = "another machine on this network knows it",
+        [ROUTERS_ALL] = "all machines of this network are behind it"};
+
+    ppn_log(PPN_LOG_INFO, "router", "text=\"the router was accepted, because %s\"", notes[reason]);
+    if (reason != ROUTERS_FIRST)
+        routers->history(routers->context, "accept router", routers->flows->pool->name,
+                         notes[reason]);
+}
+
+static void step(struct node_routers *routers)
+{
+    struct node_pool *pool = routers->flows->pool;
+    enum ppn_router_state state = PPN_ROUTER_UNREPORTED;
+
+    if (is_watched(routers)) {
+        look(routers);
+        enum routers_reason added =
+            routers_step(&routers->core, os_now(pool->loop), &routers->view);
+        if (added != ROUTERS_NOT_ADDED)
+            report(routers, added);
+        save(routers, false);
+        state = routers->core.state;
+    }
+
+    if (state != PPN_ROUTER_UNREPORTED && !routers->view.answered && routers->view.link != 0 &&
+        routers->core.steady_ms < ROUTERS_SILENT_MS)
+        os_timer_after(&routers->timer, ppn_ms(ASK_AGAIN_MS));
+    if (state == pool->load.router)
+        return;
+
+    if (ppn_router_closes(state) || ppn_router_closes(pool->load.router))
+        ppn_log(PPN_LOG_INFO, "router", "state=%s", ppn_router_state_words[state]);
+    pool->load.router = state;
+    os_defer(pool->loop, &routers->apply);
+}
+
+static void apply(void *context)
+{
+    const struct node_routers *routers = context;
+    struct vm_nic *nic = vm_host_nic(routers->flows->host);
+
+    if (nic != NULL)
+        vm_nic_lan_review(nic);
+    node_publish_changed(routers->flows->publish);
+    node_tell_self(routers->flows->pool);
+    node_tell_alarms(routers->flows->pool);
+}
+
+/* The network may have changed a moment ago, so the last decision is not good enough. */
+static bool may_connect(void *context)
+{
+    struct node_routers *routers = context;
+    step(routers);
+    return !ppn_router_closes(routers->flows->pool->load.router);
+}
+
+/* Another machine may have to answer for the ports of a member that has closed its own. */
+static void follow_members(struct node_routers *routers)
+{
+    const struct node_pool *pool = routers->flows->pool;
+    struct node_member member;
+    uint64_t closed = 0;
+
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if (node_router_closes(pool, &member.id))
+            closed ^= ppn_read_u64(member.id.bytes);
+    }
+    if (closed != routers->closed_members)
+        os_defer(pool->loop, &routers->apply);
+    routers->closed_members = closed;
+}
+
+static void on_tick(void *context)
+{
+    struct node_routers *routers = context;
+    os_timer_poll(&routers->timer, ppn_seconds(TICK_S));
+    save(routers, true);
+    step(routers);
+    follow_members(routers);
+}
+
+static void on_network(void *context)
+{
+    step(context);
+}
+
+void node_routers_decide(struct node_routers *routers, bool accept)
+{
+    step(routers);
+    (accept ? routers_accept : routers_refuse)(&routers->core, &routers->view);
+    step(routers);
+}
+
+enum ppn_error node_routers_open(const struct node_flows *flows, node_routers_history_fn *history,
+                                 void *context, struct node_routers **out,
+                                 struct ppn_failure *failure)
+{
+    struct node_routers *routers = calloc(1, sizeof(*routers));
+    struct vm_nic *nic = vm_host_nic(flows->host);
+    struct host_identity host;
+    if (routers == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+
+    host_identity("", &host);
+    routers->flows = flows;
+    routers->history = history;
+    routers->context = context;
+    routers->boot = hash_of(0, host.boot_id, strlen(host.boot_id));
+    os_closure_init(&routers->apply, apply, routers);
+    os_timer_init(&routers->timer, flows->pool->loop, on_tick, routers);
+    os_timer_after(&routers->timer, ppn_ms(0));
+    load(routers);
+
+    /* No port may be opened before the first decision. */
+    if (routers->core.record.recorded)
+        flows->pool->load.router = PPN_ROUTER_WAITING;
+    if (nic != NULL)
+        vm_nic_lan_guard(nic, may_connect, routers);
+    *out = routers;
+    return os_net_watch_open(flows->pool->loop, on_network, routers, &routers->watch, failure);
+}
+
+void node_routers_close(struct node_routers *routers)
+{
+    if (routers == NULL)
+        return;
+
+    struct vm_nic *nic = vm_host_nic(routers->flows->host);
+    if (nic != NULL)
+        vm_nic_lan_guard(nic, NULL, NULL);
+    os_net_watch_close(routers->watch);
+    os_timer_stop(&routers->timer);
+    os_defer_cancel(routers->flows->pool->loop, &routers->apply);
+    free(routers);
+}
