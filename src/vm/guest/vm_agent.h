@@ -17,8 +17,8 @@ enum {
     /* after this long the guest is thawed, whatever the daemon does */
     VM_AGENT_FROZEN_S = 60,
     VM_AGENT_THAW_S = 30,         /* time for each attempt to thaw */
-    VM_AGENT_SHUTDOWN_SYNC_S = 5, /* short, because it delays pressing the power button */
-    VM_AGENT_SHUTDOWN_S = 15,     /* time for the guest to shut down without the power button */
+    VM_AGENT_SHUTDOWN_SYNC_S = 5, /* short, because the request is repeated */
+    VM_AGENT_SHUTDOWN_S = 15,     /* time for the agent to refuse */
     /* QEMU serves one client at a time, so setting the clock waits for a freeze to end. */
     VM_AGENT_TIME_S = VM_AGENT_FREEZE_S + VM_AGENT_FROZEN_S + VM_AGENT_THAW_S
 };

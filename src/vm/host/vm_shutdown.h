@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Asks a guest to shut down. Windows may ignore the power button, so its qemu-guest-agent is asked
- * first. The button follows if there is no agent, if it refuses or does not answer, or if the guest
- * is still running some time later. In the last minute before the guest is forced off, the button
- * is pressed without waiting for the agent. Any other guest only gets the button. */
+/* Asks a guest to shut down, with the power button. Windows may ignore the button, so after two
+ * minutes its qemu-guest-agent is asked as well. The agent comes second, because it closes programs
+ * without letting them save. */
 
 struct vm_instance;
 

@@ -86,7 +86,9 @@ struct vm_shutdown {
     struct vm_qmp_call ports;
     struct os_child *child;
     bool asking;
-    bool logged; /* the fallback to the power button was logged */
+    bool logged;                 /* the fallback to the agent was logged */
+    struct ppn_instant deadline; /* of the shutdown that `agent_at` belongs to */
+    struct ppn_instant agent_at;
 };
 
 /* See vm_balloons.h. */
@@ -169,6 +171,7 @@ struct vm_instance {
     struct vm_damage_file *damage; /* vm/host/vm_damage.h */
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
+    int64_t found_written_unix_ms;   /* see vm_host_found_written */
     struct ppn_instant spared_until; /* for a VM in the trash; zero if it was there at start-up */
     struct ppn_instant shared_at;    /* when its hold last allowed starts */
     char growth_problem[PPN_REASON_MAX + 1]; /* why its disk did not grow (vm_growth.c) */

@@ -52,3 +52,6 @@ ppn_test(unit_vm_balloon SOURCES balloon_test.c LINK ppn_vm)
 ppn_test(unit_vm_io_limits SOURCES io_limits_test.c LINK ppn_vm_shell ppn_vm)
 target_link_options(unit_vm_io_limits PRIVATE LINKER:--wrap=vm_qmp_negotiated,--wrap=vm_qmp_execute)
 ppn_test(unit_vm_firewall SOURCES firewall_test.c LINK ppn_vm_shell ppn_vm)
+ppn_test(unit_vm_shutdown SOURCES shutdown_test.c LINK ppn_vm_shell ppn_vm)
+target_link_options(unit_vm_shutdown PRIVATE
+    LINKER:--wrap=os_now,--wrap=vm_qmp_negotiated,--wrap=vm_qmp_powerdown,--wrap=vm_qmp_execute)
