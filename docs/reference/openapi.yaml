@@ -5732,7 +5732,7 @@ components:
         scrub_overdue: { type: boolean, description: "A scrub has not finished within a week" }
         read_error: { type: boolean, description: "A read has failed, and the disk is being searched for the bad sector" }
         taken_in_step: { type: boolean, description: No data was lost in the failover that brought the VM to its current node }
-        divergence: { type: string, description: "Whether a disk in the trash has writes that a failover missed: none, possible or confirmed. A confirmed disk does not expire, regardless of `trash_hours`" }
+        divergence: { type: string, description: "Whether a disk in the trash may have writes that a failover missed, or that a removed VM made after it came back: none, possible or confirmed. A confirmed disk does not expire, regardless of `trash_hours`" }
         rewound_vm: { type: string, description: "If this trash entry is the newer state of a VM whose disk went back in time, the ID of that VM. Present until the owner chooses a state. The entry's `divergence` is then `confirmed`" }
         rewound_point: { type: string, description: "The recovery point that restores such an entry in place, or empty if there is none" }
         has_keepers: { type: boolean, description: Automatic failover (`restart_elsewhere`) is active }
@@ -5761,7 +5761,7 @@ components:
         private: { type: boolean, description: The VM is never placed on a rented machine }
         thin: { type: boolean, description: "Space is reserved only for the VM's data and some headroom. Omitted if false" }
         data_bytes: { type: integer, description: "The approximate size of a thin VM's disk file, or 0 for other VMs" }
-        revision: { type: integer, description: "The number of changes made to the VM. This field and those below are absent if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
+        revision: { type: integer, description: "Increases by one with each change made to the VM, and by more when it is removed. This field and those below are absent if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
         required_node: { type: string, description: The node that was requested for the VM. Absent if any node is allowed }
         priority: { $ref: '#/components/schemas/Priority' }
         io_limit_bytes_per_s: { $ref: '#/components/schemas/IoLimit' }

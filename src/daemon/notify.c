@@ -13,6 +13,7 @@
 #include "node/images/images.h"
 #include "encryption/keys/keys.h"
 #include "failover/leases.h"
+#include "failover/takeover.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_server.h"
 #include "node/membership/joins.h"
@@ -88,6 +89,7 @@ static void state_changed(struct node *node, const struct node_change *change)
     }
     node_tell_alarms(&node->pool);
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
+    node_takeovers_touch(node->flows.takeovers);
     node_replicas_touch(node->flows.replicas);
     node_names_touch(node->flows.names);
     people_reach_changed(node->flows.people);

@@ -6,6 +6,7 @@
 #include "node/images/images.h"
 #include "encryption/keys/keys.h"
 #include "failover/leases.h"
+#include "failover/takeover.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
@@ -25,6 +26,7 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
+#include "node/vms/removals.h"
 #include "node/vms/rented_offline.h"
 #include "node/vms/startup_wait.h"
 #include "node/vms/spawn/spawn.h"
@@ -110,6 +112,7 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
         node_replicas_removed(node->flows.replicas, &vm->info.id);
     node_replicas_touch(node->flows.replicas);
     node_leases_touch(node->flows.leases, &vm->info);
+    node_takeovers_touch(node->flows.takeovers);
     if (node->flows.spawn_target != NULL)
         node_spawn_target_vm(node->flows.spawn_target, &vm->info.id, removed ? NULL : &vm->info);
 }
@@ -177,8 +180,10 @@ static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
     /* Its clock may have been set since it was last read. */
     if (!removed && vm->info.status.protection.replica_unix_ms != 0)
         node_time_ask(node->flows.time, &vm->node);
-    if (!removed)
+    if (!removed) {
         node_offline_review(&node->flows, vm);
+        node_removals_review(node->flows.ownership, vm, false);
+    }
     node_events_vm(node->flows.events, vm, removed);
     node_groups_changed(node->flows.groups);
     node_names_touch(node->flows.names);

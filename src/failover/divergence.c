@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: ISC
 #include "failover/divergence.h"
 
+#include <string.h>
+
+#include "base/hash.h"
 #include "base/json.h"
 #include "failover/takeover_verdict.h"
+#include "failover/unconfirmed_runs.h"
+#include "node/api/survey.h"
 #include "node/pool/owners.h"
 #include "node/tasks/task_history.h"
 #include "node/vms/directory.h"
 #include "os/os_poll.h"
 #include "vm/host/vm_aside.h"
+#include "vm/host/vm_host.h"
 
-enum { CHECK_S = 5 };
+enum { CHECK_S = 5, SOON_MS = 500, ASK_AGAIN_S = 600 };
 
 void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm_info *old)
 {
@@ -17,8 +23,8 @@ void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm
         return;
 
     node_tasks_record(flows->tasks, "keep disk", old->config.name,
-                      "the failover missed what the VM saved on %s while it ran without its "
-                      "replica; that disk is in the trash",
+                      "the failover missed anything that the VM saved on %s without its replica; "
+                      "that disk stays in the trash",
                       flows->pool->name);
     vm_host_set_divergence(flows->host, &old->id, PPN_DIVERGENCE_CONFIRMED);
 }
@@ -73,10 +79,135 @@ static bool check_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
+/* ---- this node's VMs ---- */
+
+/* Returns the record of the VM whose old disk this is, unless the disk is kept already. A disk
+ * that its owner has given up with `ppn rm --lost` is ordinary trash. */
+static const struct ppn_ownership_record *taken_by(const struct node_pool *pool,
+                                                   const struct ppn_vm_info *old)
+{
+    const struct ppn_ownership_record *record = node_owner_of(pool, &old->id);
+    bool open = old->status.state == PPN_VM_TRASHED &&
+                old->ownership.standing == PPN_STANDING_SUPERSEDED &&
+                old->status.protection.divergence != PPN_DIVERGENCE_CONFIRMED;
+    return open && record != NULL && record->kind != PPN_OWNERSHIP_LOST ? record : NULL;
+}
+
+/* A fence needs no daemon, so the clocks are not asked about a VM that had one. That includes a VM
+ * with --sync that has not been marked as POSSIBLE. */
+static bool was_written_later(const struct node_flows *flows, const struct ppn_vm_info *old,
+                              const struct ppn_ownership_record *record)
+{
+    bool was_fenced =
+        record->kind == PPN_OWNERSHIP_FAILOVER ||
+        (old->config.protection.sync && old->status.protection.divergence == PPN_DIVERGENCE_NONE);
+    return !was_fenced && vm_host_found_written(flows->host, &old->id) > record->granted_unix_ms;
+}
+
+static void check_task(struct node_divergence *divergence, const json_t *task)
+{
+    const struct node_flows *flows = divergence->flows;
+    const json_t *result = json_object_get(task, "result");
+    struct ppn_request_id id;
+    struct ppn_vm_info old;
+    if (strcmp(ppn_json_text(task, "kind"), "takeover") != 0 ||
+        ppn_request_id_parse(ppn_json_text(task, "vm_id"), &id) != PPN_OK ||
+        !vm_host_find(flows->host, &id, &old) || taken_by(flows->pool, &old) == NULL)
+        return;
+
+    if (!json_is_true(json_object_get(task, "finished")))
+        divergence->ask_at = ppn_after(os_now(flows->pool->loop), ppn_seconds(CHECK_S));
+    else if (ppn_json_count(result, "epoch") == ppn_vm_epoch(&old.ownership) + 1 &&
+             strcmp(ppn_json_text(result, "verdict"), NODE_TAKEOVER_INTERRUPTED) == 0)
+        node_divergence_confirm(flows, &old);
+}
+
+static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *answer)
+{
+    struct node_divergence *divergence = context;
+    const struct node_pool *pool = divergence->flows->pool;
+    const json_t *tasks = json_object_get(answer, "tasks");
+    if (answer == NULL && node_member_alive(pool, member))
+        divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(CHECK_S));
+    for (size_t i = 0; i < json_array_size(tasks); i++)
+        check_task(divergence, json_array_get(tasks, i));
+    return true;
+}
+
+static void on_surveyed(void *context)
+{
+    ((struct node_divergence *)context)->survey = NULL;
+}
+
+static uint64_t digest_of(const void *id, size_t size)
+{
+    return ppn_hash64((struct ppn_hash_key){}, ppn_slice(id, size));
+}
+
+/* The VM may have moved on since its failover, so any member may have the verdict. */
+static void ask_for_verdicts(struct node_divergence *divergence, uint64_t digest)
+{
+    const struct node_pool *pool = divergence->flows->pool;
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
+        digest += node_member_alive(pool, &member.id) ? digest_of(&member.id, PPN_ID_SIZE) : 0;
+    if (divergence->survey != NULL ||
+        (digest == divergence->asked && !ppn_due(divergence->ask_at, os_now(pool->loop))))
+        return;
+
+    divergence->asked = digest;
+    divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(ASK_AGAIN_S));
+    divergence->survey =
+        node_survey_begin(&(struct node_survey_config){.flows = divergence->flows,
+                                                       .path = "/v1/tasks",
+                                                       .query = "",
+                                                       .features = PPN_FEATURE_SYNC,
+                                                       .context = divergence,
+                                                       .answered = on_tasks,
+                                                       .done = on_surveyed});
+}
+
+/* Returns whether only the failover's verdict can still keep this disk. */
+static bool check_trashed(const struct node_flows *flows, const struct ppn_vm_info *old)
+{
+    const struct ppn_ownership_record *record = taken_by(flows->pool, old);
+    bool ran = vm_host_ran_unconfirmed(flows->host, &old->id);
+    if (ran && ppn_advice_unpack(&old->status.reason_advice).cause == PPN_CAUSE_REAPPEARED)
+        vm_host_set_divergence(flows->host, &old->id, PPN_DIVERGENCE_CONFIRMED);
+    else if (record != NULL && (ran || was_written_later(flows, old, record)))
+        node_divergence_confirm(flows, old);
+    else
+        return record != NULL;
+    return false;
+}
+
+static void check_own(void *context)
+{
+    static struct ppn_vm_info infos[PPN_VMS_MAX];
+    struct node_divergence *divergence = context;
+    const struct node_flows *flows = divergence->flows;
+    uint32_t count = vm_host_list(flows->host, infos, PPN_VMS_MAX);
+    uint64_t digest = 0;
+    for (const struct ppn_vm_info *info = infos; info < infos + count; info++) {
+        if (info->status.state == PPN_VM_TRASHED)
+            digest += check_trashed(flows, info) ? digest_of(&info->id, PPN_REQUEST_ID_SIZE) : 0;
+        else if (!node_unconfirmed_runs_review(flows, info))
+            os_timer_after(&divergence->own, ppn_ms(SOON_MS));
+    }
+    if (digest != 0)
+        ask_for_verdicts(divergence, digest);
+}
+
+void node_divergence_touch(struct node_divergence *divergence)
+{
+    os_timer_after(&divergence->own, ppn_ms(0));
+}
+
 static void check_all(void *context)
 {
     struct node_divergence *divergence = context;
     uint32_t cursor = 0;
+    check_own(divergence);
     /* without a record, no VM has changed owner */
     if (node_owner_next(divergence->flows->pool, &cursor) != NULL)
         node_vm_each(divergence->flows->directory, check_vm, divergence);
@@ -87,10 +218,14 @@ void node_divergence_open(struct node_divergence *divergence, const struct node_
 {
     divergence->flows = flows;
     os_timer_init(&divergence->timer, flows->pool->loop, check_all, divergence);
+    os_timer_init(&divergence->own, flows->pool->loop, check_own, divergence);
     os_timer_after(&divergence->timer, ppn_seconds(CHECK_S));
 }
 
 void node_divergence_close(struct node_divergence *divergence)
 {
     os_timer_stop(&divergence->timer);
+    os_timer_stop(&divergence->own);
+    if (divergence->survey != NULL)
+        node_survey_cancel(divergence->survey);
 }

@@ -1,39 +1,51 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Corrects a failover's verdict when the VM's old machine returns with writes that the VM does not
- * have. That machine evaluates its superseded disk according to the lease that it had, and stores
- * the result with the disk:
+/* Decides whether the disk that a failover left on this machine may have writes that the VM does
+ * not have. Such a disk is CONFIRMED (status.protection.divergence): it is reported as a problem,
+ * and does not expire from the trash. Any of this evidence is enough:
  *
- *   its lease when it learns of the failover      status.protection.divergence
- *   it made every flush wait for the replica      NONE
- *   a user overrode it with `ppn thaw`            CONFIRMED
- *   there is none, although the VM has --sync     POSSIBLE, and CONFIRMED if the verdict was in-step
+ *   its guest ran while the replica's machine was out of reach    see unconfirmed_runs.h
+ *   its guest was running, and not frozen, when the record came
+ *   the disk was written after the failover's time                for a guest that had no daemon
+ *   a user overrode its lease with `ppn thaw`
+ *   the verdict was "interrupted"                                 all members are asked
+ *   the verdict was "in-step", but it had no lease (POSSIBLE)
  *
- * A CONFIRMED disk is reported as a problem, and does not expire from the trash. The machine that
- * gave the verdict sees this in the list of VMs. It then corrects the result of its takeover, which
- * also corrects the history.
+ * Only the third compares the clocks of two machines, and a wrong clock cannot cancel the others.
  *
- * Invariant: the lease is kept until the result of that evaluation is on the disk.
+ * The machine that gave the verdict "in-step" sees a CONFIRMED disk in the list of VMs. It then
+ * corrects the result of its takeover, which also corrects the history.
+ *
+ * Invariant: the lease is kept until the result of its evaluation is on the disk.
  *
  *   what happens                      then
  *   either daemon restarts            both work from what is stored, so the next check continues
  *   the takeover is still running     it is corrected once it has ended
- *   its task has been erased          only the old machine's entry in the history corrects it */
+ *   the verdict's machine is off      it is asked when it returns
+ *   its task has been erased          only the old machine's own evidence counts */
 
 #include "base/vm.h"
 #include "os/os_loop.h"
 
 struct node_flows;
+struct node_survey;
 
 struct node_divergence {
     const struct node_flows *flows;
-    struct os_timer timer;
+    struct os_timer timer; /* checks the VMs of all members */
+    struct os_timer own;   /* checks this node's VMs */
+    struct node_survey *survey;
+    uint64_t asked; /* a digest of the old disks and the members at the last survey */
+    struct ppn_instant ask_at;
 };
 
 /* The struct must not move until it is closed. */
 void node_divergence_open(struct node_divergence *divergence, const struct node_flows *flows);
 void node_divergence_close(struct node_divergence *divergence);
+
+/* Call it when a VM of this node or the state of a member has changed. */
+void node_divergence_touch(struct node_divergence *divergence);
 
 /* Marks a disk in this node's trash as CONFIRMED, and records that in the history. */
 void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm_info *old);

@@ -490,6 +490,11 @@ static bool evaluate_divergence(struct node_owned_vm *vm, const struct ppn_vm_in
     bool taken = record != NULL && record->epoch > ppn_vm_epoch(&info->ownership) &&
                  record->kind != PPN_OWNERSHIP_LOST && info->status.state != PPN_VM_DAMAGED;
     if (!taken || info->status.state != PPN_VM_TRASHED) {
+        /* A machine that was itself paused does not freeze its guest in time. */
+        if (taken && record->kind == PPN_OWNERSHIP_FAILOVER && vm_fence_guards(&vm->fence) &&
+            !vm_fence_frozen(&vm->fence, os_clock_boottime()) &&
+            !lease_owner_holds_flushes(&vm->core))
+            vm_host_set_unconfirmed(host_of(vm->owned), &info->id, true);
         vm->evaluated = false;
         return taken && !node_member_was(config->pool, &config->pool->identity.id, &record->node);
     }

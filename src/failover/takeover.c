@@ -789,6 +789,12 @@ struct node_takeovers *node_takeovers_open(const struct node_flows *flows)
     return takeovers;
 }
 
+void node_takeovers_touch(struct node_takeovers *takeovers)
+{
+    if (takeovers != NULL)
+        node_divergence_touch(&takeovers->divergence);
+}
+
 void node_takeovers_close(struct node_takeovers *takeovers)
 {
     if (takeovers == NULL)

@@ -75,6 +75,9 @@ enum ppn_error node_takeover_fence(struct node_takeovers *takeovers,
 /* Returns a new id for a takeover task. */
 struct ppn_request_id node_takeover_new_id(void);
 
+/* Call it when a VM of this node or the state of a member has changed. NULL is allowed. */
+void node_takeovers_touch(struct node_takeovers *takeovers);
+
 /* ---- automatic failover: the lease decides, so these do not probe the VM's machine ---- */
 
 /* Checks whether this node could start its replica automatically now. That needs a complete

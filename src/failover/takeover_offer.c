@@ -41,6 +41,9 @@ static bool find_owner(const struct node_pool *pool, const struct node_replica *
 {
     const struct ppn_ownership_record *record = node_owner_of(pool, &replica->vm);
     struct node_vm vm = {node_takeover_info(replica), replica->source};
+    /* The replica's machine was off or has been restored, so it has missed the VM's removal. */
+    if (node_vm_reappeared(pool, &vm) && !node_member_alive(pool, &replica->source))
+        return false;
     if (record != NULL && record->epoch >= replica->epoch) {
         *owner = record->node;
         return record->ended_unix_ms == 0 ||

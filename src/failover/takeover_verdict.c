@@ -24,13 +24,16 @@ static const struct words verdicts[] = {
     [LEASE_NO_LOG] = {"no-log", "it has no usable write log"},
     [LEASE_NOT_NAMED] = {"no-lease", "no third machine can confirm that it stayed in sync"},
     [LEASE_UNCONFIRMED] = {"unconfirmed", "the witness has not confirmed that it stayed in sync"},
-    [LEASE_INTERRUPTED] = {"interrupted", "both other voters have been off since then, and the VM "
-                                          "may have been thawed in the meantime"},
-    [LEASE_FORGOTTEN] = {"interrupted", "its machine came back in the meantime, and may have run "
-                                        "it from a restored disk"}};
+    [LEASE_INTERRUPTED] = {NODE_TAKEOVER_INTERRUPTED,
+                           "both other voters have been off since then, and the VM "
+                           "may have been thawed in the meantime"},
+    [LEASE_FORGOTTEN] = {NODE_TAKEOVER_INTERRUPTED,
+                         "its machine came back in the meantime, and may have run "
+                         "it from a restored disk"}};
 static const struct words log_unread = {"unconfirmed", "its write log has not been read yet"};
 static const struct words revoked = {
-    "interrupted", "its machine was revoked, and may have kept running it without the replica"};
+    NODE_TAKEOVER_INTERRUPTED,
+    "its machine was revoked, and may have kept running it without the replica"};
 static const struct words misses_commits = {
     "encrypted-windows", "the write log of an encrypted Windows VM can miss what a database saves"};
 static const struct words misses_files = {"unflushed",

@@ -37,3 +37,4 @@ json_t *node_takeover_verdict_copy(json_t *json, const json_t *from);
 json_t *node_takeover_verdict_diverged(const json_t *result, const char *old_node);
 
 #define NODE_TAKEOVER_REPLAY_FAILED "replay-failed"
+#define NODE_TAKEOVER_INTERRUPTED   "interrupted"

@@ -51,7 +51,9 @@ enum ownership_verdict ownership_judge(const struct ownership_copy *copy)
         return copy->in_pool ? OWNERSHIP_UNCLAIMED : OWNERSHIP_MAY_RUN;
     if (copy->log != OWNERSHIP_LOG_SILENT)
         return copy->log == OWNERSHIP_LOG_LOST ? OWNERSHIP_LOST : OWNERSHIP_TAKEN;
-    return evaluate_by_record(copy);
+    enum ownership_verdict verdict = evaluate_by_record(copy);
+    return copy->removed && ownership_standing(verdict) == PPN_STANDING_HELD ? OWNERSHIP_REMOVED
+                                                                             : verdict;
 }
 
 const char *ownership_verdict_text(enum ownership_verdict verdict)
@@ -65,6 +67,7 @@ const char *ownership_verdict_text(enum ownership_verdict verdict)
         [OWNERSHIP_TAKEN] = ("another machine took over this VM; this old disk may have changes "
                              "that the VM does not have"),
         [OWNERSHIP_LOST] = "removed with ppn rm --lost while its machine was away",
+        [OWNERSHIP_REMOVED] = "it had been removed, and came back with its machine's older files",
     };
     return texts[verdict];
 }

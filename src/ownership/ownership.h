@@ -31,8 +31,8 @@
  *
  * FORCE cannot guarantee invariant 4, because the old owner is not asked. If that machine is only
  * cut off, or starts again without a network, its copy runs until the record reaches it. The copy
- * then stops at once, and stays in the trash for a week. When all members can reach each other, at
- * most one copy runs.
+ * then stops at once, and stays in the trash (failover/divergence.h). When all members can reach
+ * each other, at most one copy runs.
  *
  * WHAT CAN FAIL
  *   power fails while a release is written  The record is either stored or not, and the source
@@ -73,6 +73,7 @@ struct ownership_copy {
     const struct ppn_ownership_record *record; /* the VM's highest record, or NULL */
     bool record_here, record_from_here;        /* the record's `node`, or its `from`, is here */
     enum ownership_log log; /* whether an entry of the admission log cancels its assignment */
+    bool removed;           /* it is from before the VM's removal (removal.h) */
 };
 
 enum ownership_verdict {
@@ -80,15 +81,16 @@ enum ownership_verdict {
     OWNERSHIP_WRITING,
     OWNERSHIP_UNCLAIMED, /* it may run after a claim */
     OWNERSHIP_TOO_NEW,   /* its record has an extension that this version does not know */
-    OWNERSHIP_MOVED,     /* these three belong in the trash */
+    OWNERSHIP_MOVED,     /* these four belong in the trash */
     OWNERSHIP_TAKEN,
-    OWNERSHIP_LOST
+    OWNERSHIP_LOST,
+    OWNERSHIP_REMOVED /* it may be restored from there like any removed VM */
 };
 
 enum ownership_verdict ownership_judge(const struct ownership_copy *copy);
 /* Returns the reason to show to users. It has at most PPN_REASON_MAX characters. */
 const char *ownership_verdict_text(enum ownership_verdict verdict);
-/* Returns PPN_STANDING_HELD, unless the verdict sends the copy to the trash. */
+/* Returns PPN_STANDING_HELD, unless the copy is no longer the VM. */
 enum ppn_vm_standing ownership_standing(enum ownership_verdict verdict);
 
 /* ---- may a folder that was copied from another machine be claimed? ---- */

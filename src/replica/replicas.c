@@ -246,6 +246,17 @@ const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *repl
     return NULL;
 }
 
+const struct ppn_node_id *node_replicas_target(const struct node_replicas *replicas,
+                                               const struct ppn_request_id *vm)
+{
+    const struct node_sender *sender = node_senders_find(&replicas->senders, vm);
+    if (sender == NULL)
+        return NULL;
+    const struct ppn_node_id *target =
+        ppn_node_id_is_zero(&sender->core.good) ? &sender->core.target : &sender->core.good;
+    return ppn_node_id_is_zero(target) ? NULL : target;
+}
+
 void node_replicas_fill_status(const struct node_replicas *replicas, struct ppn_vm_info *info)
 {
     const struct node_sender *sender = node_senders_find(&replicas->senders, &info->id);

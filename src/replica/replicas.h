@@ -100,6 +100,9 @@ bool node_replicas_has_snapshot(const struct node_replicas *replicas,
  * with index 0. Returns NULL at the end. */
 const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
                                                 const struct ppn_request_id *vm, uint32_t index);
+/* Returns the member that has or is getting the replica of a VM of this node, or NULL. */
+const struct ppn_node_id *node_replicas_target(const struct node_replicas *replicas,
+                                               const struct ppn_request_id *vm);
 /* Fills in the replica's status in info->status.protection, as node_own_vms_list does. */
 void node_replicas_fill_status(const struct node_replicas *replicas, struct ppn_vm_info *info);
 /* Begins a round now, because a user is waiting or a shutdown is planned. Returns the time that

@@ -260,7 +260,7 @@ CLI_COMMAND(cli_rm, "rm", "VM... [--purge] [--lost] [--yes]",
             .options = rm_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn rm web\n");
 
-/* Such a disk has changes that a failover missed, so it is deleted only by name. */
+/* Such a disk may have changes that exist nowhere else, so it is deleted only by name. */
 static bool is_diverged(const json_t *vm)
 {
     return strcmp(cli_text(vm, "divergence"), "confirmed") == 0;
@@ -428,8 +428,8 @@ static int empty(struct cli *cli, const struct said *said)
                 continue;
             if (is_diverged(vm)) {
                 (void)fprintf(stderr,
-                              "Skipped %s, which has changes that a failover missed. To delete it, "
-                              "give its name.\n",
+                              "Skipped %s, which may have changes that exist nowhere else. To "
+                              "delete it, give its name.\n",
                               cli_text(vm, "name"));
                 continue;
             }

@@ -2,8 +2,10 @@
 #pragma once
 
 /* Decides when the waiting VMs of this machine may start after the daemon has started. They wait
- * a few seconds at most for the log and the ownership records of another member. They may say that
- * a VM was taken by force. A move needs no wait: its release is on this disk. VMs with KVM also wait for the KVM probe. */
+ * for the log and the ownership records of another member, which may say that a VM was removed or
+ * taken by force. The wait ends a few seconds after the machine has a network address, and after a
+ * minute at the latest. A move needs no wait: its release is on this disk. VMs with KVM also wait
+ * for the KVM probe. */
 
 #include <stdbool.h>
 

@@ -287,7 +287,7 @@ void node_publication_each(const struct node_directory *directory, node_publicat
             if (info != NULL)
                 vm.info = *info;
             if (is_own(pool, &member, publication) &&
-                (info == NULL || !node_vm_disowned(pool, &vm)))
+                (info == NULL || (!node_vm_disowned(pool, &vm) && !node_vm_reappeared(pool, &vm))))
                 fn(context, publication, &list->id);
         }
     }

@@ -430,6 +430,11 @@ static bool look_at(struct node_moved *moved, const struct node_member *self,
     if (!unclaimed && verdict != OWNERSHIP_MAY_RUN)
         return verdict != OWNERSHIP_WRITING;
     struct search search = search_for(moved, info);
+    /* The end of a VM's record may arrive before the record of its removal. */
+    if (unclaimed && search.record != NULL && search.record->ended_unix_ms != 0 &&
+        node_member_was(moved->config.pool, &self->id, &search.record->node) &&
+        !node_ownership_synced(moved->config.ownership) && !node_settled(moved->config.pool))
+        return false;
     if (search.address_taken)
         note_rival(moved, info);
     bool gains = unclaimed || (!search.address_taken && is_known(moved->config.pool, &search));

@@ -21,6 +21,7 @@
 #include "node/vms/assignment.h"
 #include "node/vms/ownership.h"
 #include "node/vms/reconcile.h"
+#include "node/vms/removals.h"
 #include "node/vms/vm_owner.h"
 #include "node/vms/vm_times.h"
 #include "os/os_clock.h"
@@ -547,6 +548,10 @@ static void on_changed(void *context, const struct ppn_vm_info *info)
     struct node_vm vm = {*info, own->pool->identity.id};
     ppn_log(PPN_LOG_INFO, "vm", "name=%s state=%s ready=%d reason=\"%s\"", info->config.name,
             ppn_vm_state_name(info->status.state), info->status.ready, info->status.reason);
+    /* A VM that has never run does not pass through the trash. */
+    const struct vm_record *record = own->host != NULL ? vm_host_record(own->host, &info->id) : NULL;
+    if (record != NULL && record->removing)
+        node_removals_review(own->ownership, &vm, true);
     report_changed(own, &vm);
 }
 

@@ -181,3 +181,6 @@ bool node_ownership_synced(const struct node_ownership *ownership);
 /* Whether this node has caught up with this member. Only the last 64 members are remembered. */
 bool node_ownership_compared(const struct node_ownership *ownership,
                              const struct ppn_node_id *member);
+/* Whether it has done so within this time. */
+bool node_ownership_compared_within(const struct node_ownership *ownership,
+                                    const struct ppn_node_id *member, struct ppn_duration time);

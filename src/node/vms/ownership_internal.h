@@ -34,6 +34,7 @@ struct node_ownership {
     bool synced;
     uint32_t compared_count; /* total so far; `compared` is a ring buffer */
     struct ppn_node_id compared[NODE_OWNERSHIP_COMPARED_MAX];
+    struct ppn_instant compared_at[NODE_OWNERSHIP_COMPARED_MAX];
     struct ppn_instant complain_at;
 };
 

@@ -139,6 +139,25 @@ static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *as
     return true;
 }
 
+/* Returns NODE_OWNERSHIP_COMPARED_MAX if the member is not in `compared`. */
+static uint32_t find_compared(const struct node_ownership *ownership,
+                              const struct ppn_node_id *member)
+{
+    uint32_t at = 0;
+    while (at < NODE_OWNERSHIP_COMPARED_MAX && !ppn_node_id_equal(&ownership->compared[at], member))
+        at++;
+    return at;
+}
+
+static void note_compared(struct node_ownership *ownership, const struct ppn_node_id *member)
+{
+    uint32_t at = find_compared(ownership, member);
+    if (at == NODE_OWNERSHIP_COMPARED_MAX)
+        at = ownership->compared_count++ % NODE_OWNERSHIP_COMPARED_MAX;
+    ownership->compared[at] = *member;
+    ownership->compared_at[at] = os_now(ownership->config.pool->loop);
+}
+
 static void on_answer(void *context, const struct wire_peer_frame *frame)
 {
     struct node_ownership_pull *pull = context;
@@ -152,9 +171,7 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
     take_all(ownership, &pull->member, &owners);
     if (!owners.more || owners.count == 0) {
         ownership->synced = ownership->synced || is_enough(ownership->config.pool, &pull->member);
-        if (!node_ownership_compared(ownership, &pull->member))
-            ownership->compared[ownership->compared_count++ % NODE_OWNERSHIP_COMPARED_MAX] =
-                pull->member;
+        note_compared(ownership, &pull->member);
         return;
     }
     pull->first = owners.records[owners.count - 1].vm;
@@ -229,11 +246,15 @@ bool node_ownership_synced(const struct node_ownership *ownership)
 bool node_ownership_compared(const struct node_ownership *ownership,
                              const struct ppn_node_id *member)
 {
-    for (uint32_t i = 0; i < NODE_OWNERSHIP_COMPARED_MAX; i++) {
-        if (ppn_node_id_equal(&ownership->compared[i], member))
-            return true;
-    }
-    return false;
+    return find_compared(ownership, member) < NODE_OWNERSHIP_COMPARED_MAX;
+}
+
+bool node_ownership_compared_within(const struct node_ownership *ownership,
+                                    const struct ppn_node_id *member, struct ppn_duration time)
+{
+    uint32_t at = find_compared(ownership, member);
+    return at < NODE_OWNERSHIP_COMPARED_MAX && !ppn_due(ppn_after(ownership->compared_at[at], time),
+                                                        os_now(ownership->config.pool->loop));
 }
 
 /* ---- answering ---- */

@@ -10,7 +10,9 @@
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/ownership.h"
+#include "node/vms/removals.h"
 #include "os/os_file.h"
+#include "ownership/removal.h"
 #include "vm/host/vm_host.h"
 
 static struct ppn_vm_info infos[PPN_VMS_MAX];
@@ -29,8 +31,21 @@ void node_reconcile_verify(const struct node_pool *pool, struct vm_host *host)
     }
 }
 
-/* Trashes one local VM if it belongs to another node now. Returns false if the VM is busy, so that
- * the caller must try again later. */
+static bool remove_again(const struct node_pool *pool, struct vm_host *host,
+                         const struct ppn_vm_info *info)
+{
+    const struct ppn_ownership_record *removal = node_vm_removal(
+        pool, &info->id, &pool->identity.id, ppn_vm_epoch(&info->ownership), info->config.revision);
+    enum ppn_error error =
+        vm_host_remove_again(host, &info->id, ownership_verdict_text(OWNERSHIP_REMOVED),
+                             ownership_removal_revision(removal));
+    ppn_log(PPN_LOG_WARN, "vm-reappeared", "name=%s result=\"%s\"", info->config.name,
+            ppn_error_text(error));
+    return error != PPN_ERROR_BUSY;
+}
+
+/* Trashes one local VM if it belongs to another node now, or had been removed. Returns false if the
+ * VM is busy, so that the caller must try again later. */
 static bool reconcile_one(const struct node_pool *pool, struct vm_host *host,
                           const struct ppn_vm_info *info)
 {
@@ -38,6 +53,8 @@ static bool reconcile_one(const struct node_pool *pool, struct vm_host *host,
         node_vm_facts_here(pool, &info->id, &info->config, &info->ownership);
     enum ownership_verdict verdict = ownership_judge(&facts);
     struct ppn_vm_ownership next = info->ownership;
+    if (verdict == OWNERSHIP_REMOVED)
+        return remove_again(pool, host, info);
     next.standing = ownership_standing(verdict);
     if (next.standing == PPN_STANDING_HELD)
         return true;
@@ -152,6 +169,7 @@ bool node_reconcile(const struct node_pool *pool, struct node_ownership *ownersh
             state == PPN_VM_STOPPING && infos[i].ownership.standing != PPN_STANDING_HELD;
         bool aside = infos[i].ownership.standing == PPN_STANDING_SUPERSEDED &&
                      ppn_node_id_is_zero(&infos[i].ownership.assignment.owner);
+        node_removals_review(ownership, &(struct node_vm){infos[i], pool->identity.id}, false);
         if (state == PPN_VM_TRASHED && aside && pool->phase == NODE_MEMBER)
             sign_aside(pool, host, &infos[i]);
         else if (state == PPN_VM_TRASHED)

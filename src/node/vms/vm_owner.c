@@ -12,6 +12,7 @@
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
+#include "ownership/removal.h"
 
 bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info,
                     const struct ppn_node_id *member)
@@ -120,6 +121,29 @@ static struct ownership_copy facts_of(const struct node_pool *pool, const struct
     return facts;
 }
 
+const struct ppn_ownership_record *node_vm_removal(const struct node_pool *pool,
+                                                   const struct ppn_request_id *vm,
+                                                   const struct ppn_node_id *node, uint64_t epoch,
+                                                   uint32_t revision)
+{
+    struct ppn_node_id ids[ADMISSION_IDENTITIES_MAX];
+    uint32_t count = admission_identities(pool->log, node, ids);
+    for (uint32_t i = 0; i < count; i++) {
+        struct ppn_request_id key = ownership_removal_key(vm, &ids[i], epoch);
+        const struct ppn_ownership_record *record = node_owner_highest(pool, &key);
+        if (ownership_removal_covers(record, revision))
+            return record;
+    }
+    return NULL;
+}
+
+bool node_vm_reappeared(const struct node_pool *pool, const struct node_vm *vm)
+{
+    return !vm->info.partial &&
+           node_vm_removal(pool, &vm->info.id, &vm->node, ppn_vm_epoch(&vm->info.ownership),
+                           vm->info.config.revision) != NULL;
+}
+
 struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
                                          const struct ppn_request_id *vm,
                                          const struct ppn_vm_config *config,
@@ -128,6 +152,8 @@ struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
     struct ownership_copy facts = facts_of(pool, vm, copy, &pool->identity.id);
     facts.signed_here = is_signed_here(pool, vm, config, copy);
     facts.in_pool = pool->phase == NODE_MEMBER || pool->phase == NODE_REVOKED;
+    facts.removed =
+        node_vm_removal(pool, vm, &pool->identity.id, ppn_vm_epoch(copy), config->revision) != NULL;
     return facts;
 }
 

@@ -51,6 +51,13 @@ struct ownership_copy node_vm_facts_here(const struct node_pool *pool,
 /* Whether a record or the log says that the listing node no longer has the VM: it belongs to another
  * member, or to nobody. */
 bool node_vm_disowned(const struct node_pool *pool, const struct node_vm *vm);
+/* Returns the record of a removal that this copy on `node` predates, or NULL. */
+const struct ppn_ownership_record *node_vm_removal(const struct node_pool *pool,
+                                                   const struct ppn_request_id *vm,
+                                                   const struct ppn_node_id *node, uint64_t epoch,
+                                                   uint32_t revision);
+/* Whether the listing node still lists this VM as it was before its removal. */
+bool node_vm_reappeared(const struct node_pool *pool, const struct node_vm *vm);
 /* The attempt number for an assignment that this node signs for its own VM. It is above the attempt
  * in the log, up to PPN_ATTEMPT_MAX. */
 uint32_t node_vm_next_attempt(const struct node_pool *pool, const struct ppn_request_id *vm);

@@ -441,7 +441,9 @@ void problem_evaluate_trashed(struct problem_list *list, const struct problem_no
 {
     struct problem_subject subject =
         problem_subject(&info->id, sizeof(info->id), info->config.name);
-    if (info->status.protection.divergence == PPN_DIVERGENCE_CONFIRMED)
+    if (ppn_advice_unpack(&info->status.reason_advice).cause == PPN_CAUSE_REAPPEARED)
+        PROBLEM_ADD(list, VM_REAPPEARED, &subject, node->subject.name);
+    else if (info->status.protection.divergence == PPN_DIVERGENCE_CONFIRMED)
         PROBLEM_ADD(list, VM_DIVERGED, &subject, node->subject.name)->level =
             ppn_vm_epoch(&info->ownership);
 }

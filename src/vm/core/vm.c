@@ -304,8 +304,12 @@ static void on_remove(struct vm *vm, struct ppn_instant now, const struct vm_eve
         vm->record.removing = true;
         vm->record.want_running = false;
         vm->start_at = PPN_NEVER;
+        if (!disowned)
+            vm->record.config.revision += VM_REMOVAL_REVISIONS;
+        else if (vm->record.config.revision < event->revision)
+            vm->record.config.revision = event->revision;
         if (disowned || vm->record.status.state != PPN_VM_STOPPED)
-            vm_set_reason(vm, event->text);
+            (void)take_reason(vm, event);
         if (vm->process == VM_PROCESS_NONE)
             vm_removed(vm, update);
         else if (disowned || paused || stopping)

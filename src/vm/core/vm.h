@@ -43,6 +43,10 @@
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
 
+/* A removal raises the config's revision by this much, so that an older copy of the VM does not
+ * catch up through a few changes (ownership/removal.h). */
+enum { VM_REMOVAL_REVISIONS = 100 };
+
 struct vm_config {
     struct ppn_duration start_timeout;      /* launch to QMP's first answer, then it is killed */
     struct ppn_duration stop_timeout;       /* ACPI power-down to exit, then it is killed */
@@ -63,7 +67,7 @@ enum vm_event_kind {
     VM_EVENT_STOP, /* power-down, and a kill after the time-out */
     VM_EVENT_KILL,
     VM_EVENT_REMOVE,    /* as STOP, and then into the trash */
-    VM_EVENT_DISOWN,    /* as KILL, and then into the trash; text: why, or NULL */
+    VM_EVENT_DISOWN,    /* as KILL, and then into the trash; text: why, or NULL; revision */
     VM_EVENT_RESTORE,   /* out of the trash; text: a new name, or NULL */
     VM_EVENT_PURGE,     /* TRASHED: deletes the files; text: why, or NULL */
     VM_EVENT_OWN,       /* ownership: replaces that of the record */
@@ -117,6 +121,7 @@ struct vm_event {
     bool for_move;                    /* HOST_OFF: the VM leaves, and the machine stays on */
     bool errors;
     bool locked; /* its node does not have its key */
+    uint32_t revision; /* DISOWN: the least revision of its config in the trash */
     struct vm_transit transit;
     uint64_t disk_bytes;
     const struct ppn_vm_config *config;

@@ -15,7 +15,7 @@ enum {
 
 /* An imported server is never a throwaway, however new it is here. A negative lifetime means that
  * the clock is wrong, so the VM may be old. The hours are rounded, which allows for a lifetime of -1. */
-static bool is_throwaway(const struct vm_trash_entry *entry)
+bool vm_eviction_is_throwaway(const struct vm_trash_entry *entry)
 {
     int64_t lifetime_hours = entry->age_hours - entry->trash_hours;
 
@@ -37,7 +37,7 @@ bool vm_eviction_allowed(enum vm_shortage shortage, const struct vm_trash_entry 
         return false;
     if (shortage == VM_SHORT_OF_SPACE)
         return !entry->spared;
-    return shortage == VM_SHORT_OF_SLOTS || is_throwaway(entry);
+    return shortage == VM_SHORT_OF_SLOTS || vm_eviction_is_throwaway(entry);
 }
 
 /* Throwaways are deleted first, so that they displace each other and not a server that was removed
@@ -49,8 +49,8 @@ bool vm_eviction_precedes(enum vm_shortage shortage, const struct vm_trash_entry
 {
     uint64_t a_gib = a->used_bytes >> GIB_SHIFT, b_gib = b->used_bytes >> GIB_SHIFT;
 
-    if (is_throwaway(a) != is_throwaway(b))
-        return is_throwaway(a);
+    if (vm_eviction_is_throwaway(a) != vm_eviction_is_throwaway(b))
+        return vm_eviction_is_throwaway(a);
     if (shortage == VM_SHORT_OF_SPACE || shortage == VM_SHORT_OF_SPARE_SPACE)
         return is_older(a, b);
     if (a->spared != b->spared)

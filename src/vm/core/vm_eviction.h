@@ -17,7 +17,7 @@ enum vm_shortage {
 };
 
 struct vm_trash_entry {
-    bool kept;     /* a failover left the VM behind, or a task holds it */
+    bool kept;     /* its disk may have the newest data, or a task holds it */
     bool imported; /* the VM was imported, or restored from a backup */
     bool spared;   /* the VM has just been removed */
     struct ppn_instant spared_until;
@@ -25,6 +25,9 @@ struct vm_trash_entry {
     int64_t age_hours; /* since the VM was created; negative if the clock is wrong */
     uint64_t used_bytes;
 };
+
+/* Whether the VM was removed soon after its creation. */
+bool vm_eviction_is_throwaway(const struct vm_trash_entry *entry);
 
 bool vm_eviction_allowed(enum vm_shortage shortage, const struct vm_trash_entry *entry);
 

@@ -75,6 +75,9 @@ struct vm_record {
     struct ppn_request_id verified_update;
     /* For an entry in the trash that was made from a replica: the member that wrote this record. */
     struct ppn_node_id replica_source;
+    /* The epoch in which its guest ran while the pool may have failed it over or removed it, or 0.
+     * It counts only in that epoch, so a replica or a move does not pass it on. */
+    uint64_t unconfirmed_epoch;
 };
 
 /* Turns a copy of a VM's record into the record of a new entry in the trash. */

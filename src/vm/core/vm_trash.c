@@ -65,13 +65,14 @@ enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *upd
         return PPN_ERROR_INVALID;
     if (name && strcmp(name, vm->record.config.name) != 0) {
         (void)ppn_text_copy(vm->record.config.name, sizeof(vm->record.config.name), name);
-        vm->record.config.revision++;
         vm->record.ownership.assignment =
             (struct ppn_vm_assignment){0}; /* its owner signed the old name */
     }
     vm->record.status.protection.divergence = PPN_DIVERGENCE_NONE;
     vm->record.status.protection.rewound_vm[0] = '\0';
     vm->record.replica_source = (struct ppn_node_id){0};
+    vm->record.unconfirmed_epoch = 0;
+    vm->record.config.revision++;
     vm_set_reason(vm, NULL);
     vm_change(vm, PPN_VM_STOPPED, update);
     return PPN_OK;

@@ -39,14 +39,23 @@ enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,
     return PPN_OK;
 }
 
-uint64_t vm_layer_used_bytes(const char *directory, uint32_t number)
+static bool stat_layer(const char *directory, uint32_t number, struct stat *about)
 {
     char path[OS_PATH_MAX];
+    return !os_path_join(path, sizeof(path), directory, vm_layer(number).file) &&
+           stat(path, about) == 0;
+}
+
+uint64_t vm_layer_used_bytes(const char *directory, uint32_t number)
+{
     struct stat about;
-    if (os_path_join(path, sizeof(path), directory, vm_layer(number).file) ||
-        stat(path, &about) != 0)
-        return 0;
-    return (uint64_t)about.st_blocks * 512;
+    return stat_layer(directory, number, &about) ? (uint64_t)about.st_blocks * 512 : 0;
+}
+
+int64_t vm_layer_written_unix_ms(const char *directory, uint32_t number)
+{
+    struct stat about;
+    return stat_layer(directory, number, &about) ? (int64_t)about.st_mtime * 1000 : 0;
 }
 
 enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *disk_bytes,

@@ -28,6 +28,8 @@ enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,
 
 /* Returns the disk space that a layer uses, or 0 if it is missing. */
 uint64_t vm_layer_used_bytes(const char *directory, uint32_t number);
+/* Returns when a layer was last written, or 0 if it is missing. */
+int64_t vm_layer_written_unix_ms(const char *directory, uint32_t number);
 
 /* The next three functions block. This one durably creates an empty layer that `user` owns. If
  * `user` is 0, the daemon's user owns it. */

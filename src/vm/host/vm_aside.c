@@ -92,10 +92,36 @@ void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *i
         return;
 
     status->protection.divergence = divergence;
-    if (divergence == PPN_DIVERGENCE_CONFIRMED)
+    if (divergence == PPN_DIVERGENCE_CONFIRMED && vm_is_old_disk(&instance->vm.record))
         ppn_vm_explain(status, PPN_CAUSE(NONE),
-                       "it has changes that the failover missed, and is kept until you restore or "
-                       "delete it");
+                       "this old disk may have changes that the failover missed, and is kept until "
+                       "you restore or delete it");
     instance->pending |= 1u << VM_UPDATE_PERSIST | 1u << VM_UPDATE_PUBLISH;
     vm_instance_continue(instance);
+}
+
+bool vm_host_ran_unconfirmed(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance != NULL &&
+           instance->vm.record.unconfirmed_epoch == ppn_vm_epoch(&instance->vm.record.ownership);
+}
+
+void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *id, bool ran)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance == NULL || instance->vm.record.transit.sealed ||
+        (instance->vm.record.removing && instance->process == NULL) ||
+        vm_host_ran_unconfirmed(host, id) == ran)
+        return;
+
+    instance->vm.record.unconfirmed_epoch = ran ? ppn_vm_epoch(&instance->vm.record.ownership) : 0;
+    instance->pending |= 1u << VM_UPDATE_PERSIST;
+    vm_instance_continue(instance);
+}
+
+int64_t vm_host_found_written(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance != NULL ? instance->found_written_unix_ms : 0;
 }

@@ -27,3 +27,12 @@ enum ppn_error vm_host_set_aside(struct vm_host *host, const struct ppn_request_
 /* Raises the divergence in the record of a VM in the trash. It never lowers it. */
 void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *id,
                             enum ppn_divergence divergence);
+
+/* Whether the guest has run while the pool may have failed the VM over or removed it
+ * (failover/unconfirmed_runs.h). */
+bool vm_host_ran_unconfirmed(const struct vm_host *host, const struct ppn_request_id *id);
+void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *id, bool ran);
+
+/* When the VM's disk had last been written as the daemon started, which is before any check could
+ * repair it. Returns 0 if that is unknown, or if the VM was in the trash then. */
+int64_t vm_host_found_written(const struct vm_host *host, const struct ppn_request_id *id);

@@ -57,6 +57,8 @@ static const struct ppn_field rows[] = {
     {RECORD(imported, "imported", BOOL), .flags = ADDED | PPN_FIELD_RARE},
     {RECORD(verified_update, "verified_update", BYTES), .flags = ADDED | PPN_FIELD_RARE},
     {RECORD(replica_source, "replica_source", BYTES), .flags = ADDED | PPN_FIELD_RARE},
+    {RECORD(unconfirmed_epoch, "unconfirmed_epoch", NUMBER), .flags = ADDED | PPN_FIELD_RARE,
+     .max = INT64_MAX},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};
 

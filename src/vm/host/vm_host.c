@@ -256,13 +256,31 @@ static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_i
     return vm_instance_step(instance, event);
 }
 
+static enum ppn_error disown(struct vm_host *host, const struct ppn_request_id *id,
+                             const struct vm_event *event)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance && instance->departing && instance->vm.record.transit.sealed)
+        return PPN_ERROR_BUSY; /* it cannot run, and its move takes it away */
+    /* The removal stores this. The guest of a fenced VM may have been frozen in time. */
+    if (instance && instance->process && !instance->fenced && !instance->vm.killed)
+        instance->vm.record.unconfirmed_epoch = ppn_vm_epoch(&instance->vm.record.ownership);
+    return remove_by(host, id, event);
+}
+
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason)
 {
-    const struct vm_instance *instance = vm_instance_find(host, id);
-    if (instance && instance->departing && instance->vm.record.transit.sealed)
-        return PPN_ERROR_BUSY; /* it cannot run, and its move takes it away */
-    return remove_by(host, id, &(struct vm_event){.kind = VM_EVENT_DISOWN, .text = reason});
+    return disown(host, id, &(struct vm_event){.kind = VM_EVENT_DISOWN, .text = reason});
+}
+
+enum ppn_error vm_host_remove_again(struct vm_host *host, const struct ppn_request_id *id,
+                                    const char *reason, uint32_t revision)
+{
+    static const struct ppn_advice reappeared = {.cause = PPN_CAUSE_REAPPEARED};
+    struct vm_event event = {
+        .kind = VM_EVENT_DISOWN, .text = reason, .advice = &reappeared, .revision = revision};
+    return disown(host, id, &event);
 }
 
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id)

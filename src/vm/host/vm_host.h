@@ -95,6 +95,9 @@ enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id 
  * shows the reason, if there is one; the string must stay valid. */
 enum ppn_error vm_host_disown(struct vm_host *host, const struct ppn_request_id *id,
                               const char *reason) PPN_CHECK;
+/* Does the same for a copy from before the VM's removal, which had this revision. */
+enum ppn_error vm_host_remove_again(struct vm_host *host, const struct ppn_request_id *id,
+                                    const char *reason, uint32_t revision) PPN_CHECK;
 /* Restore a VM from the trash as STOPPED (with a new name, unless NULL), or delete it
  * permanently. */
 enum ppn_error vm_host_untrash(struct vm_host *host, const struct ppn_request_id *id,

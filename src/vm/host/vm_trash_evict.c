@@ -20,7 +20,9 @@ static struct vm_trash_entry entry_of(const struct vm_instance *instance)
     const struct vm_record *record = &instance->vm.record;
 
     return (struct vm_trash_entry){
-        .kept = record->ownership.standing == PPN_STANDING_SUPERSEDED || instance->vm.hold[0],
+        .kept = record->ownership.standing == PPN_STANDING_SUPERSEDED ||
+                record->status.protection.divergence == PPN_DIVERGENCE_CONFIRMED ||
+                instance->vm.hold[0],
         .imported = record->imported,
         .spared = !ppn_due(instance->spared_until, os_now(instance->host->loop)),
         .spared_until = instance->spared_until,

@@ -1,4 +1,4 @@
-ppn_test(unit_ownership SOURCES grant_test.c listing_test.c table_test.c LINK ppn_ownership)
+ppn_test(unit_ownership SOURCES grant_test.c listing_test.c removal_test.c table_test.c LINK ppn_ownership)
 ppn_test(unit_owners SOURCES claim_test.c machines.c records_test.c ../admission/fixture.c LINK ppn_node)
 foreach(replaced node_peers_send node_link_peer node_link_send node_exchange_open node_exchange_close
         node_exchange_is_open node_gossip_member node_member_alive node_member_may_hear node_settled

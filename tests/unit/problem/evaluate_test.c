@@ -517,6 +517,16 @@ Test(evaluate, a_diverged_disk_in_the_trash_raises_an_alert)
     cr_expect_not_null(strstr(condition.text, "ppn trash restore web --node attic --name"));
 }
 
+Test(evaluate, a_vm_that_reappeared_is_not_blamed_on_a_failover)
+{
+    struct ppn_vm_info old = info;
+    evaluate();
+    old.status.reason_advice = ppn_advice_pack(PPN_CAUSE(REAPPEARED));
+    old.status.protection.divergence = PPN_DIVERGENCE_CONFIRMED;
+    problem_evaluate_trashed(&list, &node, &old);
+    cr_expect(RAISED("vm-reappeared") && alert(ALERT_DIVERGED, true) == ALERT_GOOD);
+}
+
 Test(evaluate, damage_is_reported_with_the_owners_options)
 {
     struct ppn_damage_status *damage = &info.status.damage;

@@ -61,7 +61,9 @@ function Purge({ vm, onChange, onClose }: { vm: Vm; onChange: () => void; onClos
     >
       <p>The VM’s disk and snapshots on {vm.node} will be deleted. This cannot be undone. Backups are kept.</p>
       {vm.divergence === "confirmed" && (
-        <p>This disk has changes that {vm.rewound_vm ? "the VM has lost" : "a failover missed"}. They exist nowhere else.</p>
+        <p>
+          {vm.rewound_vm ? "This disk has changes that the VM has lost." : "This disk may have newer changes."} They exist nowhere else.
+        </p>
       )}
     </FormDialog>
   );

@@ -77,10 +77,15 @@ export const REPLICAS: Texts = {
     other: NO_SYNC,
   },
   "vm-diverged": {
-    title: "The failover of {name} missed some changes",
-    says: "What it saved while it kept running on {node} is only on its old disk, which you can restore as a separate VM.",
+    title: "The failover of {name} may have missed some changes",
+    says: "Anything that it saved on {node} without its replica is only on its old disk, which you can restore as a separate VM.",
     more: "That disk stays in the trash until you decide.",
     other: "Only if you do not need those changes, delete it permanently.",
+  },
+  "vm-reappeared": {
+    title: "The removed VM {name} came back",
+    says: "It came back when the files of {node} were restored, so PPN moved it to the trash, where you can restore it.",
+    other: "If you do not need it, delete it permanently.",
   },
   "vm-restarted": {
     title: "{name} was restarted on {node}",
