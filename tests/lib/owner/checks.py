@@ -187,19 +187,30 @@ class Checks:
             counted = sum(one["values"]["count"] for one in found if one["code"] == "no-copy")
             need(machines.cut or (silent == absent and counted == bare), f"{node} finds {found}")
             self.check_no_false_alarm(found)
+            if machines.are_all_there():
+                self.check_kept_disks(node, found)
         until(fits)
+
+    def check_kept_disks(self, asked, problems):
+        """Such a disk has a problem and no expiry, however full its machine has been since."""
+        for vm_id, node in self.kept_disks:
+            ids = {one["id"] for one in self.lab.get(asked, "trash")["vms"] if one["node"] == node
+                   and one["id"].startswith(vm_id[:ID_TIME_LENGTH]) and one["divergence"] == "confirmed"}
+            need(any(one["code"] == "vm-diverged" and one["subject"]["id"] in ids for one in problems),
+                 f"the old disk of {vm_id} on {node} may have the newest data, but is not kept and reported")
 
     def check_no_false_alarm(self, problems):
         """Real damage must be gone after its step. A report or repair of any other damage is a false alarm."""
         healthy = {name: vm for name, vm in self.view.vms.items() if vm["id"] not in self.decayed}
         # When a VM returns to a machine, its old disk there gets a new ID, which keeps the time of the old one.
-        thawed = tuple(vm_id[:ID_TIME_LENGTH] for vm_id in self.thawed)
+        diverged = tuple(vm_id[:ID_TIME_LENGTH] for vm_id in self.thawed | self.may_diverge)
         alarms = [one for one in problems if one["code"] in DAMAGE_CODES
                   and not (one["code"] == "backup-damaged" and self.has_damaged_backups)
-                  and not (one["code"] == "vm-diverged" and one["subject"]["id"].startswith(thawed))]
+                  and not (one["code"] == "vm-diverged" and one["subject"]["id"].startswith(diverged))]
         false = [one for one in alarms if one["subject"]["name"] not in self.view.vms.keys() - healthy.keys()]
         false += [f"{name} was repaired" for name, vm in healthy.items() if vm.get("repairs")]
-        false += [one for one in problems if one["code"] == "disk-rewound" and self.profile.accident != "restored"]
+        false += [one for one in problems
+                  if one["code"] in ("disk-rewound", "vm-reappeared") and self.profile.accident != "restored"]
         if false:
             raise Failure(f"a false alarm: {false}")
         need(not alarms, f"damage remains: {alarms}")

@@ -43,20 +43,32 @@ def lose_power(game, node):
     return promised
 
 
-def take_over(game, node, required=()):
-    """Fails over all VMs of a dead machine that its plan accepts. That must include the required IDs."""
+def note_verdicts(game, asked, node, since):
+    """After the verdict "interrupted", the old disk must be kept."""
+    for task in until(lambda: game.lab.get(asked, "tasks"))["tasks"]:
+        if task["kind"] == "takeover" and task["created_unix_ms"] >= since * 1000 \
+                and task.get("result", {}).get("verdict") == "interrupted":
+            game.may_diverge.add(task["vm_id"])
+            game.kept_disks.add((task["vm_id"], node))
+
+
+def take_over(game, node, required=(), only_required=False, simply_died=False):
+    """Fails over the VMs of a dead machine that its plan accepts, and returns the effects.
+
+    The plan must accept the required IDs.
+    """
     lab, asked = game.lab, survivor(game, node)
 
     def plan():
         began = time.time()
         entries = lab.get(asked, f"nodes/{node}/takeover", {"dry_run": True})["vms"]
-        ready = [one for one in entries if not one["problem"]]
+        ready = [one for one in entries if not one["problem"] and (one["id"] in required or not only_required)]
         need(set(required) <= {one["id"] for one in ready},
              f"the verdict was false, because the takeover says {entries}")
         return began, ready
     began, ready = until(plan)
     if not ready:
-        return
+        return []
 
     effects = []
     with lab.guests.lock:
@@ -66,10 +78,11 @@ def take_over(game, node, required=()):
             certain = max(disk.replicated, began - one["data_age_ms"] / 1000)
             content = disk.last() if is_in_sync else disk.since(certain)
             effects.append([goes_back(one["id"], set(NODES) - {node}, content)])
-            game.keep_old_disk(one["id"], node)
+            game.keep_old_disk(one["id"], node, simply_died)
 
     game.must(asked, f"takeover {node} {' '.join(one['name'] for one in ready)} --yes")
-    game.conclude(effects)
+    note_verdicts(game, asked, node, began)
+    return effects
 
 
 @action("takeover", weight=0.5, alone=True)
@@ -81,7 +94,8 @@ def lose_machine(draw):
     def play(game):
         promised = lose_power(game, node)
         game.check_problems()
-        take_over(game, node, [vm_id for vm_id, one in promised.items() if one["fate"] == "takeover"])
+        required = [vm_id for vm_id, one in promised.items() if one["fate"] == "takeover"]
+        game.conclude(take_over(game, node, required, simply_died=not game.trouble))
         game.repair()
     return Event(f"the verdict on {node} is tested", play)
 
@@ -97,5 +111,33 @@ def takeover(draw):
     def play(game):
         if node not in machines.off:
             lose_power(game, node)
-        take_over(game, node)
+        game.conclude(take_over(game, node))
     return Event(f"the owner gives up on {node}", play)
+
+
+@action("takeover", weight=0.3, alone=True, slow=True)
+def runs_on(draw):
+    """A VM fails over while its old guest runs. The guests rest, because the history has one line for each VM."""
+    def has_no_lease(vm):
+        return vm.protected and vm.running == {True} and not (vm.settings["sync"] or vm.settings["restart_elsewhere"])
+    if draw.game.trouble:
+        raise Needs
+    name, vm = draw.vm(has_no_lease, None)
+    node, = vm.nodes
+
+    def play(game):
+        lab = game.lab
+        lab.guests.resting = True
+        game.check_protection()
+        promised = promises(game, node)
+        if vm.id in promised:
+            lab.machines.isolate(node)
+            await_absence(game, node, promised)
+            effects = take_over(game, node, [vm.id], only_required=True)
+            game.kept_disks.add((vm.id, node))
+            lab.machines.repair()
+            until(lambda: need((node, vm.id) not in lab.guests.connected, f"the old guest of {name} keeps running"))
+            until(lambda: game.check_kept_disks("n1", lab.problems("n1")))
+            game.repair(effects)
+        lab.guests.resting = False
+    return Event(f"{node} is cut off, and {name} fails over while it runs there", play)

@@ -44,6 +44,8 @@ class Game(Checks):
         self.arrived = {}  # when it came to its machine
         self.decayed = set()  # the test has damaged its disk or replica
         self.thawed = set()
+        self.may_diverge = set()  # a failover may have left a disk whose guest ran alone
+        self.kept_disks = set()  # (ID, node) of the old disks that must stay until the owner decides
 
     @property
     def step(self):
@@ -92,7 +94,9 @@ class Game(Checks):
             return name in (*only, "end", "check")
         return (action.anytime or self.lab.machines.are_all_there()) and action.feature in ("", *self.profile.features)
 
-    def keep_old_disk(self, vm_id, node):
+    def keep_old_disk(self, vm_id, node, simply_died=False):
+        if not simply_died:
+            self.may_diverge.add(vm_id)
         kept = self.old_disks.setdefault(vm_id, {})
         kept[node] = kept.get(node, frozenset()) | self.lab.guests.history.disk(vm_id).without_loss()
 

@@ -145,8 +145,11 @@ def open_old_disk(draw):
     lines = [f"trash restore {entry['id']} --name probe --node {entry['node']}", "start probe"]
     if draw.game.is_troubled():
         raise Needs
-    return Event(f"the old disk of {name} is opened",
-                 lambda game: game.inspect("the old disk", lines, lambda world: content))
+
+    def play(game):
+        game.kept_disks.discard((game.ids[name], entry["node"]))
+        game.inspect("the old disk", lines, lambda world: content)
+    return Event(f"the old disk of {name} is opened", play)
 
 
 @action("revert", slow=True)

@@ -5,7 +5,7 @@ from copy import deepcopy
 
 from history import FOREVER
 from model import NODES, goes_back, outcomes, power_cut
-from waiting import need, until
+from waiting import Failure, need, until
 
 
 def is_saved(game, trouble):
@@ -49,6 +49,32 @@ def is_lost(name):
     def effect(world):
         del world.vms[name]
     return effect
+
+
+def loses_trash(node, saved):
+    """What was removed on this node since is either gone, or back as an entry that PPN itself has made."""
+    def effect(world):
+        world.trash = {name: vm for name, vm in world.trash.items() if vm.nodes != {node} or name in saved.trash}
+    return effect
+
+
+def removed_since(game, node, began, saved):
+    """The VMs that were on the node when it was saved, and were removed there."""
+    return [vm for name, vm in game.worlds[0].trash.items()
+            if vm.nodes == {node} and name not in saved.trash and game.arrived[vm.id] <= began]
+
+
+def returns_from_trash(game, node, vm, began, ended):
+    """A removed VM that reappears is in the trash with a problem, and can be restored from there."""
+    until(lambda: need(any(one["code"] == "vm-reappeared" and one["subject"]["id"] == vm.id
+                           for one in game.lab.problems(node)), f"{vm.id} has reappeared, and no problem says so"))
+    with game.lab.guests.lock:
+        disk = game.lab.guests.history.disk(vm.id)
+        content = disk.between(began, ended)
+        if disk.readings:
+            raise Failure(f"{vm.id} had been removed, and has run again")
+    game.inspect("a VM that reappeared", [f"trash restore {vm.id} --node {node} --name probe", "start probe"],
+                 lambda world: content)
 
 
 def expectations(game, node, began, ended):
@@ -112,6 +138,10 @@ def is_restored(game, trouble):
     game.worlds = outcomes(game.worlds, [[replicas_go_back(replicas, time.time())]])
     with game.lab.guests.lock:
         effects, ahead, missing = expectations(game, node, began, ended)
+        removed = removed_since(game, node, began, saved)
+        for vm in removed:
+            game.lab.guests.history.disk(vm.id).readings.clear()
+    effects.append([loses_trash(node, saved)])
 
     machines.repair()
     game.lab.end_suspicion()
@@ -133,3 +163,5 @@ def is_restored(game, trouble):
                   if vm["id"] in ahead.keys() - reported and vm["node"] == node]
         need(not silent, f"{silent} went back in time and lost acknowledged writes, and no problem says so")
     until(are_reported)
+    for vm in removed:
+        returns_from_trash(game, node, vm, began, ended)
