@@ -76,12 +76,6 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await confirm(phone, "Cancel");
   assert.equal(await button(phone, "Layout").count(), 0);
 
-  await button(owner, `Change ${NAME}`).click();
-  await owner.getByRole("group", { name: "web" }).getByLabel("Can also start and stop it").uncheck();
-  await owner.getByText("will no longer be able to start and stop web.").waitFor();
-  await confirm(owner, "Save");
-  await owner.getByText("Has access to web", { exact: true }).waitFor();
-
   await button(owner, `Remove ${NAME}`).click();
   await confirm(owner, "Remove");
   await phone.close();

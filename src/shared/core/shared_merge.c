@@ -275,7 +275,7 @@ static json_t *merge_fields(struct merging *merging)
 }
 
 /* Chooses between two versions that cannot be merged by field. */
-static const struct shared_version *choose_whole(const struct merging *merging)
+static const struct shared_version *choose_version(const struct merging *merging)
 {
     const struct shared_version *higher = merging->higher, *lower = merging->lower;
     if ((higher->value == NULL) != (lower->value == NULL))
@@ -286,8 +286,8 @@ static const struct shared_version *choose_whole(const struct merging *merging)
 }
 
 /* The fields come from one version, so their dots must too. */
-static bool take_whole(const struct shared_version *winner, json_t *history,
-                       struct shared_version *merged)
+static bool take_version(const struct shared_version *winner, json_t *history,
+                         struct shared_version *merged)
 {
     bool done =
         json_object_set(history, "fields", json_object_get(winner->history, "fields")) == 0 &&
@@ -308,12 +308,12 @@ bool shared_merge(const struct shared_rules *rules, const struct shared_version 
     if (history == NULL || titles == NULL) {
         done = finish(merged, false, NULL, NULL);
     } else if (shared_includes(rules, lower, higher)) {
-        done = take_whole(lower, history, merged);
+        done = take_version(lower, history, merged);
     } else if (merges_by_field(rules, higher->value, lower->value)) {
         done = finish(merged, false, merge_fields(&merging), json_incref(history));
     } else {
         merging.conflict = !is_same(higher->value, lower->value);
-        done = take_whole(choose_whole(&merging), history, merged);
+        done = take_version(choose_version(&merging), history, merged);
     }
 
     PPN_ASSERT(!done || shared_history_has_all(merged->history, last_of(higher)));

@@ -59,8 +59,8 @@ static struct shared_version without_history(const char *value, struct shared_do
     "'every':'day','at':'02:00','keep':'7d','waiting':null}"
 #define WAITING                                                                                    \
     "{'version':1,'place':'nas','every':'day','keep':'7d','waiting':{'keep':'1d','every':'day'}}"
-#define PLACE "{'location':'nas','password':'p','s3_key_id':'1','s3_secret':'1'}"
-#define VPN   "{'key':'k','address':'10.0.0.2','bits':24,'host':'','port':1}"
+#define BUCKET "{'location':'nas','password':'p','s3_key_id':'1','s3_secret':'1'}"
+#define VPN    "{'key':'k','address':'10.0.0.2','bits':24,'host':'','port':1}"
 
 /* The changes and the result are patches of `base`, and NULL is a removal. `conflict` is NULL if
  * none is reported. */
@@ -93,8 +93,8 @@ static const struct example {
      "['second destination']"},
     {"backup-schedule", SCHEDULE, NULL, "{'keep':'1d'}", NULL, "[]"},
     {"backup-last-schedule", SCHEDULE, "{'keep':'9d'}", "{'keep':'1d'}", "{'keep':'9d'}", NULL},
-    {"backup-place/1", PLACE, "{'s3_key_id':'2'}", "{'s3_secret':'3'}", "{'s3_secret':'3'}", "[]"},
-    {"backup-place/1", PLACE, "{'s3_secret':'3'}", NULL, "{'s3_secret':'3'}", "[]"},
+    {"backup-place/1", BUCKET, "{'s3_key_id':'2'}", "{'s3_secret':'3'}", "{'s3_secret':'3'}", "[]"},
+    {"backup-place/1", BUCKET, "{'s3_secret':'3'}", NULL, "{'s3_secret':'3'}", "[]"},
     {"vpn/config", VPN, "{'address':'10.0.0.3'}", "{'host':'h'}",
      "{'address':'10.0.0.3','host':'h'}", NULL},
     {"vpn/config", VPN, "{'host':'h'}", "{'key':'new'}", "{'key':'new'}", "[]"},
