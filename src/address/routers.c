@@ -207,7 +207,7 @@ static void read_members(struct node_routers *routers, const struct os_net_lan *
     }
 }
 
-static void look(struct node_routers *routers)
+static void read_view(struct node_routers *routers)
 {
     static const uint8_t no_mac[PPN_MAC_SIZE];
     const struct node_flows *flows = routers->flows;
@@ -271,7 +271,7 @@ static void step(struct node_routers *routers)
     enum ppn_router_state state = PPN_ROUTER_UNREPORTED;
 
     if (is_watched(routers)) {
-        look(routers);
+        read_view(routers);
         enum routers_reason added =
             routers_step(&routers->core, os_now(pool->loop), &routers->view);
         if (added != ROUTERS_NOT_ADDED)
