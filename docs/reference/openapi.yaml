@@ -960,6 +960,11 @@ paths:
                   effects:
                     type: array
                     items: { $ref: '#/components/schemas/PoolEffect' }
+                  only_there:
+                    type: array
+                    description: Everything that exists only on this machine. Show it before you drain, revoke or replace the machine. It does not affect `safe`
+                    items: { $ref: '#/components/schemas/OnlyThere' }
+                  only_there_note: { type: string, description: "Why `only_there` may be incomplete, for example because the machine is offline" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/takeover:
     parameters:
@@ -3289,6 +3294,7 @@ paths:
                 vm_port: { type: integer, minimum: 1, maximum: 65535, description: The port that the VM listens on. Defaults to `port` }
                 protocol: { type: string, enum: [tcp, udp], default: tcp }
                 node: { type: string, description: "The node that accepts connections at its own addresses. By default, a port uses an address on the same network as the VM's node, and a domain uses the only node with a public address" }
+                replace: { type: boolean, default: false, description: "Allow the port to lead to a different `vm_port` than it does now. Otherwise such a request fails with `conflict` and the `cause_code` `port-published`. Repeating a request is always allowed" }
       responses:
         "200":
           description: Where the port or domain is reachable
@@ -3475,13 +3481,28 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, relay: { type: boolean, default: false, description: Grant the `relay` permission in addition to the others }, replaces: { type: string, description: "The name or fingerprint of the machine's previous identity, whose VMs it inherits" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, relay: { type: boolean, default: false, description: Grant the `relay` permission in addition to the others }, replaces: { type: string, description: "The name or fingerprint of the machine's previous identity, or of the machine that it replaces. It inherits that machine's VMs. If that machine is offline, it is also revoked, so first check `only_there` of /v1/what-if/{who}" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: Admitted
           content:
             application/json:
-              schema: { type: object, required: [schema, node], properties: { schema: { type: integer, enum: [1] }, node: { $ref: '#/components/schemas/Member' } } }
+              schema:
+                type: object
+                required: [schema, node]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { $ref: '#/components/schemas/Member' }
+                  replaced:
+                    type: object
+                    description: The machine that `replaces` named. If it is not revoked, it is the problem `node-replaced` until you revoke it
+                    required: [id, name, revoked]
+                    properties:
+                      id: { type: string }
+                      fingerprint: { type: string }
+                      name: { type: string }
+                      revoked: { type: boolean }
+                      reason: { type: string, description: Why it is not revoked }
         default: { $ref: '#/components/responses/Failure' }
   /v1/joins/{who}/deny:
     parameters:
@@ -5148,6 +5169,21 @@ components:
     Effect:
       oneOf: [{ $ref: '#/components/schemas/VmEffect' }, { $ref: '#/components/schemas/PoolEffect' }]
       description: "The most serious entry from /v1/what-if/{who}, which `sentence` describes"
+    OnlyThere:
+      type: object
+      required: [kind, name, text, fix]
+      properties:
+        kind:
+          type: string
+          enum: [vm, changes, last-replica, admin-key, trash, backups, image, replica]
+          description: "`vm` has no usable replica, and `changes` are what its replica may not have. `last-replica` is all that is left of a VM, while the VM of a `replica` is intact"
+        name: { type: string, description: "The VM, image or backup destination; empty if it is not known" }
+        vm_id: { type: string, description: Present if moving this VM takes the item along }
+        text: { type: string }
+        fix: { type: string, description: How to keep it; may be empty }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
+        cause_code: { type: string }
     PowerCut:
       type: object
       description: Why the machine may stay off after a long power cut. It does not affect `safe`

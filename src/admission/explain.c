@@ -344,3 +344,19 @@ enum ppn_error admission_audit_node(const struct admission *log, const struct pp
     }
     return PPN_OK;
 }
+
+const char *admission_last_name(const struct admission *log, const struct ppn_node_id *node)
+{
+    struct admission_key key = admission_node_key(node);
+    const char *name = NULL;
+    uint32_t identity;
+    if (!admission_identity_find(log, &key, &identity))
+        return NULL;
+    for (uint32_t at = log->identities[identity].first_about; at != 0;
+         at = log->items[at - 1].next_of_subject) {
+        const struct admission_item *item = &log->items[at - 1];
+        if (item->kind == ADMISSION_ADMIT || item->kind == ADMISSION_REDEEM)
+            name = log->facts[item->facts - 1].name;
+    }
+    return name;
+}

@@ -20,6 +20,10 @@ void admission_describe_entry(const struct admission *log, const struct admissio
 void admission_explain(const struct admission *log, uint32_t index,
                        char text[static ADMISSION_TEXT_MAX]);
 
+/* The name under which a node was last admitted, even if it is no longer a member; or NULL. It lives
+ * until the next change of the log. */
+const char *admission_last_name(const struct admission *log, const struct ppn_node_id *node);
+
 /* All entries about a node, in order: who admitted it, when, who gave that admin the power, back to
  * the genesis, and what happened later. */
 struct admission_audit {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/vm_group.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/publication.h"
@@ -69,5 +70,8 @@ bool node_backup_validate_config(const struct node_flows *flows, const struct no
     }
     if (node_backup_is_foreign(pool, vm))
         vm_config_of_import(config);
+    /* A foreign VM cannot choose its group, but it stays isolated. */
+    if (ppn_group_is_own(vm->info.config.group, &vm->info.id))
+        memcpy(config->group, vm->info.config.group, sizeof(config->group));
     return true;
 }

@@ -17,6 +17,7 @@
 #include "base/mac.h"
 #include "base/number.h"
 #include "base/vm_fields.h"
+#include "clone/clone_group.h"
 #include "clone/clone_key.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -201,12 +202,26 @@ static void inherit_mac(struct restore *restore, const struct ppn_vm_config *ori
         restore->arguments.unique = true;
 }
 
+static bool settle_group(struct restore *restore, const char *inherited)
+{
+    if (!node_clone_lacks_group(inherited, &restore->arguments.change))
+        return true;
+
+    struct ppn_slice bytes = api_request_body_bytes(restore->request);
+    json_auto_t *body = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    return node_clone_keep_isolated(inherited, &restore->named.id, &restore->arguments.change,
+                                    body) &&
+           api_request_set_body(restore->request, body);
+}
+
 static enum ppn_error build_order(struct restore *restore, const struct vm_manifest *manifest,
                                   struct ppn_failure *failure)
 {
     const struct node_flows *flows = restore->flows;
     struct ppn_vm_config *config = &restore->order.manifest.config;
     struct ppn_vm_info other;
+    if (!settle_group(restore, manifest->config.group))
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
     restore->order.accept_damage = restore->arguments.accept_damage;
     restore->order.stopped = restore->arguments.stopped;

@@ -12,6 +12,7 @@
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "clone/clone.h"
+#include "clone/clone_group.h"
 #include "clone/clone_key.h"
 #include "encryption/keys/keys.h"
 #include "image/image_format.h"
@@ -167,6 +168,25 @@ static bool lan_is_trusted(const struct ppn_vm_info *source)
            (source->status.state == PPN_VM_RUNNING && vm_address_on_lan(&source->status.address));
 }
 
+static const char *inherited_group(const struct node_call *call, enum node_clone_kind kind)
+{
+    const struct arguments *arguments = call->arguments;
+    return kind == NODE_IMPORT ? arguments->order.manifest.config.group
+                               : call->vm.info.config.group;
+}
+
+/* The node that receives the request chooses the group, because it signs it. */
+static enum ppn_error settle_group(struct node_call *call, enum node_clone_kind kind,
+                                   struct ppn_failure *failure)
+{
+    struct arguments *arguments = call->arguments;
+    if (node_clone_keep_isolated(inherited_group(call, kind), &call->task, &arguments->change,
+                                 call->body))
+        return PPN_OK;
+    *failure = no_memory;
+    return failure->code;
+}
+
 static enum ppn_error settle_config(const struct node_call *call, enum node_clone_kind kind,
                                     struct ppn_failure *failure)
 {
@@ -175,6 +195,13 @@ static enum ppn_error settle_config(const struct node_call *call, enum node_clon
     struct ppn_demand *demand = &manifest->config.demand;
     struct ppn_firewall filed = demand->firewall;
     uint16_t vlan = kind == NODE_IMPORT ? demand->vlan : call->vm.info.config.demand.vlan;
+    if (kind != NODE_EXPORT &&
+        node_clone_lacks_group(inherited_group(call, kind), &arguments->change))
+        return ppn_fail_with(failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
+                             "the original is isolated, and the machine that got this request is "
+                             "too old to isolate the new VM. Choose a group, run the command on "
+                             "%s, or upgrade: {next}",
+                             call->flows->pool->name);
     if (kind == NODE_IMPORT) {
         vm_config_of_import(&manifest->config);
         arguments->order.data_bytes = arguments->order.raw ? 0 : manifest->sizes[VM_MANIFEST_DISK];
@@ -341,7 +368,8 @@ static void prepare_clone(struct node_call *call)
     struct arguments *arguments = call->arguments;
     struct ppn_failure failure;
     arguments->node = call->vm.node;
-    if (settle_config(call, NODE_CLONE, &failure) != PPN_OK ||
+    if (settle_group(call, NODE_CLONE, &failure) != PPN_OK ||
+        settle_config(call, NODE_CLONE, &failure) != PPN_OK ||
         node_clone_check_consent(call->flows, &arguments->order, &call->vm.node, &failure) !=
             PPN_OK ||
         (ppn_vm_changes_firewall(&arguments->change) &&
@@ -400,7 +428,8 @@ static void prepare_import(struct node_call *call)
     if (call->flows->pool->phase != NODE_MEMBER)
         node_call_fail(call, PPN_ADVISED(PPN_ERROR_CONFLICT, PPN_NEXT(STATUS),
                                          "this machine is not a member of a pool yet; see {next}"));
-    else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
+    else if (settle_group(call, NODE_IMPORT, &failure) != PPN_OK ||
+             settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
              node_clone_choose_node(flows_of(call), &call->task, &arguments->order, NULL,
                                     &arguments->node, &failure) != PPN_OK)
         node_call_fail(call, &failure);

@@ -131,9 +131,9 @@ static void show_next(const struct node_options *options, const char *old, bool 
                      "rented machine, add --rented.\n");
     else if (options->found[0] == '\0')
         (void)printf(
-            "Then, on a machine with an admin key: ppn joins, ppn admit NAME --replaces %s; and "
-            "ppn revoke %s, if that is still a member. For a rented machine, add --rented.\n",
-            old, old);
+            "Then, on a machine with an admin key: ppn joins, ppn admit NAME --replaces %s, which "
+            "also revokes the old identity. For a rented machine, add --rented.\n",
+            old);
 }
 
 static enum ppn_error prepare(struct node_options *options, struct ppn_failure *failure)

@@ -1,1 +1,1 @@
-ppn_subject(failover LINK ppn_replica ppn_vpn ppn_wake)
+ppn_subject(failover LINK ppn_backup ppn_replica ppn_vpn ppn_wake)

@@ -381,6 +381,11 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_node_
     enum ppn_error error = find_dead(call, dead, failure);
     if (error != PPN_OK)
         return error;
+
+    /* Once a replaced machine is revoked, its VMs count as missing from its successor. */
+    struct node_member successor;
+    if (node_member_now(pool, dead, &successor) && node_member_alive(pool, &successor.id))
+        *dead = successor.id;
     if (node_member_was(pool, &pool->identity.id, dead) &&
         !node_takeover_has_damaged(call->flows, dead) && !has_lost_vms(call->flows))
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, pool->name),

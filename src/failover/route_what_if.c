@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* GET /v1/what-if and /v1/what-if/NODE. They use only what this node knows, and ask no other
- * member. */
+/* GET /v1/what-if and /v1/what-if/NODE. They use what this node knows. Only the second one asks
+ * other members, for their images. */
 
 #include "failover/route_what_if.h"
 #include "base/selftest_id.h"
@@ -14,12 +14,14 @@
 #include "devices/vpn/relay_choice.h"
 #include "devices/vpn/settings.h"
 #include "encryption/keys/keys.h"
+#include "failover/only_there.h"
 #include "failover/takeover.h"
 #include "failover/takeover_orphans.h"
 #include "monitor/core/condition.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/membership/time.h"
+#include "node/pool/former.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/placement_view.h"
@@ -162,7 +164,7 @@ static void take_orphan(struct survey *s)
     if (!load->orphans)
         return;
     s->duties[self].orphan = s->orphan.first;
-    s->duties[self].revoked = node_member_name(flows->pool, &s->orphan.node, s->revoked);
+    s->duties[self].revoked = node_former_name(flows->pool, &s->orphan.node, s->revoked);
 }
 
 static void take_missing_vms(struct survey *s)
@@ -260,6 +262,8 @@ static bool survey(const struct node_flows *flows, struct survey *s)
                               .vms = s->vms,
                               .no_recovery = count > 0 && node_lacks_recovery_key(flows->pool->log),
                               .now_unix_ms = os_clock_wall().unix_ms};
+    for (size_t i = 0; i < count; i++)
+        s->duties[i].replaced = node_successor_name(flows->pool, &s->nodes[i].id) != NULL;
     take_vms(s);
     qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
     take_orphan(s);
@@ -356,33 +360,94 @@ static json_t *effect_json(const struct what_if_effect *e)
     return json;
 }
 
-static json_t *node_json(struct survey *s, uint32_t node)
+static json_t *node_json(struct survey *s, uint32_t node, const struct node_image_census *census)
 {
     json_t *vms = json_array(), *others = json_array();
     bool safe = true;
-    for (uint32_t i = 0, count = simulate_loss(s, node); i < count; i++) {
+    uint32_t count = simulate_loss(s, node);
+    for (uint32_t i = 0; i < count; i++) {
         const struct what_if_effect *effect = &s->effects[i];
         safe &= !effect->blocks;
         (void)json_array_append_new(effect->vm != NULL ? vms : others, effect_json(effect));
     }
-    return json_pack("{ss sb so so so*}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
-                     "effects", others, "power_cut",
+    struct node_only_there facts = {s->flows, &s->pool, node, s->effects, count, census};
+    return json_pack("{ss sb so so so so*}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
+                     "effects", others, "only_there", node_only_there(&facts), "power_cut",
                      node_what_if_cut(s->nodes, s->pool.node_count, node));
+}
+
+/* Returns why the list "only_there" may be incomplete, or NULL. */
+static json_t *only_there_note(const struct placement_node *node, const char *unknown)
+{
+    if (unknown != NULL)
+        return json_sprintf("More may exist only on %s, because %s.", node->name, unknown);
+    if (is_down(node))
+        return json_sprintf("%s is offline, so PPN knows only what it last reported.", node->name);
+    return NULL;
+}
+
+/* A request about one machine, which waits for the members' lists of images. */
+struct question {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL if the client has disconnected */
+    struct node_image_census census;
+};
+
+static void answer_question(const struct question *question)
+{
+    struct node_member member;
+    struct survey s;
+    /* The machine may have been revoked in the meantime. */
+    if (!node_serve_path_member(question->flows, question->request, &member))
+        return;
+    bool made = survey(question->flows, &s);
+    uint32_t node = made ? index_of(&s, &member.id) : WHAT_IF_NOWHERE;
+    json_t *answer = made ? node_json(&s, node, &question->census) : NULL;
+    const char *unknown = answer != NULL ? why_unknown(&s) : NULL;
+    if (unknown != NULL)
+        (void)json_object_update_new(answer,
+                                     json_pack("{sb ss}", "safe", false, "unknown", unknown));
+    json_t *note = answer != NULL ? only_there_note(&s.nodes[node], unknown) : NULL;
+    if (note != NULL)
+        (void)json_object_set_new(answer, "only_there_note", note);
+    api_reply_json(question->request, answer);
+    survey_free(&s);
+}
+
+static void on_asker_gone(void *context, struct api_request *request)
+{
+    (void)request;
+    ((struct question *)context)->request = NULL;
+}
+
+static void on_image(void *context, const struct node_image_found *image)
+{
+    node_image_census_add(&((struct question *)context)->census, image);
+}
+
+static void on_images_end(void *context)
+{
+    struct question *question = context;
+    if (question->request != NULL && question->flows->pool->stopping)
+        api_reply_error(question->request, PPN_ERROR_CLOSED, "ppn-node is stopping");
+    else if (question->request != NULL)
+        answer_question(question);
+    node_image_census_free(&question->census);
+    free(question);
 }
 
 static void run_node(const struct node_call *call)
 {
     struct node_member member;
-    struct survey s;
     if (!node_serve_path_member(call->flows, call->request, &member))
         return;
-    json_t *answer = survey(call->flows, &s) ? node_json(&s, index_of(&s, &member.id)) : NULL;
-    const char *unknown = answer != NULL ? why_unknown(&s) : NULL;
-    if (unknown != NULL)
-        (void)json_object_update_new(answer,
-                                     json_pack("{sb ss}", "safe", false, "unknown", unknown));
-    api_reply_json(call->request, answer);
-    survey_free(&s);
+    struct question *question = node_call_allocate(call, sizeof(*question));
+    if (question == NULL)
+        return;
+    *question = (struct question){.flows = call->flows, .request = call->request};
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = question, .gone = on_asker_gone});
+    node_images_survey(call->flows->pool, call->flows->peers, on_image, on_images_end, question);
 }
 
 /* ---- the summary for the whole pool ---- */
@@ -413,6 +478,11 @@ static void report_silent(const struct survey *s, struct node_what_if_verdict *v
     verdict->advice = PPN_NEXT(TAKEOVER, name);
     (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
                    "%s and its VMs are not responding.", name);
+    if (s->duties[index_of(s, &verdict->node_id)].replaced) {
+        ppn_advise(verdict->fix, sizeof(verdict->fix), &verdict->advice,
+                   "%s was replaced; see which VMs can fail over: {next}", name);
+        return;
+    }
     ppn_advise(verdict->fix, sizeof(verdict->fix), &verdict->advice,
                "%sswitch %s on, or see which VMs can fail over: {next}",
                heard == 1 ? "check this machine's network: it cannot reach any other machine. Then "

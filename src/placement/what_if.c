@@ -478,6 +478,9 @@ static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *
     if (vm->node != c->lost && vm->info->status.damage.metadata) {
         advise(e, PPN_NEXT(START_FROM_REPLICA, c->pool->nodes[vm->node].name, name),
                "its own disk is corrupt; recover it now: {next}");
+    } else if (vm->node != c->lost && c->pool->duties[vm->node].replaced) {
+        advise(e, PPN_NEXT(TAKEOVER, c->pool->nodes[vm->node].name),
+               "its machine was replaced; fail over: {next}");
     } else if (vm->node != c->lost) {
         advise(e, PPN_NEXT(TAKEOVER, c->pool->nodes[vm->node].name),
                "its machine is down; switch the machine on, or fail over: {next}");
@@ -493,7 +496,11 @@ static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *
         advise(e, protect, "wait for its first replica: {next}");
     } else if (status->replica_state != PPN_REPLICA_DAMAGED &&
                vm->replica_node != WHAT_IF_NOWHERE && !remains(c, vm->replica_node)) {
-        advise(e, PPN_NEXT(SWITCH_ON, status->replica_node), "{next}, which has its replica");
+        if (c->pool->duties[vm->replica_node].replaced)
+            advise(e, PPN_NEXT(REVOKE, status->replica_node),
+                   "its replica's machine was replaced; revoke it to get a new replica: {next}");
+        else
+            advise(e, PPN_NEXT(SWITCH_ON, status->replica_node), "{next}, which has its replica");
     } else if (wanted && status->replica_note[0] != '\0') {
         advise(e, noted, "%s; start with {next}", status->replica_note);
     } else {

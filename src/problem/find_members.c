@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "backup/schedule.h"
+#include "base/endpoint.h"
 #include "base/mac.h"
 #include "base/selftest_id.h"
 #include "encryption/keys/sealing.h"
@@ -14,6 +15,7 @@
 #include "node/api/vm_view.h"
 #include "node/membership/log_sync.h"
 #include "node/peers/peers.h"
+#include "node/pool/former.h"
 #include "node/pool/labels.h"
 #include "node/pool/owners.h"
 #include "node/pool/shared_settings.h"
@@ -195,6 +197,7 @@ static void read_machine(const struct node_flows *flows, bool full,
                               .has_newer_list = node_directory_newer(flows->directory, id),
                               .revocation_pending = node_log_sync_pending(flows->log_sync, id),
                               .doubted_vm = node_directory_doubted(flows->directory, id)};
+    machine->facts.successor = node_successor_name(flows->pool, id);
     read_gossip(flows->pool, machine);
     read_health(flows, full, machine);
     read_keys(flows, machine);
@@ -296,12 +299,16 @@ static bool evaluate_vm(void *context, const struct node_vm *vm)
     struct problem_vm_name *name = &s->names[s->name_count++];
     *name = (struct problem_vm_name){.id = vm->info.id, .node = machine->facts.subject.name};
     memcpy(name->name, vm->info.config.name, sizeof(name->name));
-    if (node_vm_disowned(flows->pool, vm))
+    /* A machine that has a new identity lists the same VMs as its old one. */
+    if (node_vm_disowned(flows->pool, vm) ||
+        (machine->facts.successor != NULL && is_second_listing(s, vm)))
         return true;
     if (vm->info.status.outdated_lan && !vm_address_on_lan(&vm->info.status.address))
         ppn_vm_lan_mac(&vm->info.id, &vm->info.config.demand, name->mac);
     else
         memcpy(name->mac, vm->info.status.address.lan_mac, sizeof(name->mac));
+    if (!ppn_address_is_zero(vm->info.status.address.ipv6))
+        memcpy(name->group, vm->info.config.group, sizeof(name->group));
     struct node_vm_view_buffer buffer;
     struct api_vm_view view;
     struct schedule_notice notice;
@@ -335,7 +342,10 @@ static void evaluate_machines(const struct survey *s)
     uint32_t count = node_takeover_orphans(s->flows, orphans);
     for (const struct node_orphans *orphan = orphans; orphan < orphans + count; orphan++) {
         struct machine *machine = find_machine(s, &orphan->node);
-        struct problem_subject revoked = node_problem_subject(s->flows->pool, &orphan->node);
+        char scratch[PPN_FINGERPRINT_TEXT];
+        struct problem_subject revoked =
+            problem_subject(&orphan->node, sizeof(orphan->node),
+                            node_former_name(s->flows->pool, &orphan->node, scratch));
         if (machine != NULL) {
             machine->facts.orphans = orphan->count;
             machine->facts.first_orphan = orphan->first;
@@ -380,6 +390,7 @@ void node_problems_find_in_members(const struct node_flows *flows, bool full,
         node_vm_each(flows->directory, evaluate_vm, &s);
         problem_evaluate_vm_names(list, s.names, s.name_count);
         problem_evaluate_macs(list, s.names, s.name_count);
+        problem_evaluate_groups(list, s.names, s.name_count);
         evaluate_machines(&s);
     } else {
         list->incomplete = true;

@@ -448,6 +448,11 @@ static void maintain(struct node_target *target, int64_t now_ms)
         target->owner_epoch = record->epoch;
         replica_target_new_owner(core, now_ms);
     }
+    if (has_owner && !ppn_node_id_equal(&owner.id, &target->owner)) {
+        if (!ppn_node_id_is_zero(&target->owner))
+            replica_target_new_owner(core, now_ms);
+        target->owner = owner.id;
+    }
     if (has_owner && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
         node_member_alive(pool, &owner.id) &&
         replica_target_report_due(core, now_ms, &message.state))

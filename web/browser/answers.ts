@@ -97,6 +97,12 @@ function paths({ machines }: Scene): object {
 const named = (scene: Scene, who: string) => scene.machines.find(({ id, name }) => id === who || name === who);
 const vmsOn = (scene: Scene, who: string) => scene.vms.filter((vm) => vm.node === named(scene, who)?.name);
 
+const ONLY_THERE = [
+  { kind: "trash", name: "old-shop", text: "old-shop, in its trash", fix: "" },
+  { kind: "image", name: "office-2019", text: "the ISO file office-2019", fix: "" },
+  { kind: "replica", name: "wiki", text: "the replica of wiki, with any recovery points of it", fix: "" },
+];
+
 function whatIf(scene: Scene, who: string): object {
   const node = named(scene, who)?.name ?? who;
   const vms = vmsOn(scene, who).map(({ id, name, copy_node: target = "", copy_state: state }) => {
@@ -117,7 +123,7 @@ function whatIf(scene: Scene, who: string): object {
     const text = `${name} would have only its backup, with data 6 h old`;
     return { id, name, fate: "backup", node: "", blocks: true, text, fix: `${next.command}, which has its replica`, next };
   });
-  return { node, safe: !vms.some(({ blocks }) => blocks), vms, effects: [] };
+  return { node, safe: !vms.some(({ blocks }) => blocks), vms, effects: [], only_there: ONLY_THERE };
 }
 
 const DESTINATION = { key: "7c1e44d09a", location: "office:/mnt/usb", kind: "folder", repository: "5b2f" };

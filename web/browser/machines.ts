@@ -1,10 +1,10 @@
 // Home, Machines and Activity in a lab where n2, n3 and n4 ask to join; tests/system/web/machines starts it.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import type { Machine, Task, Vm } from "../src/api/schema.ts";
+import type { Machine, Port, Task, Vm } from "../src/api/schema.ts";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab.ts";
 import { problem } from "./steps.ts";
 
@@ -97,6 +97,27 @@ async function labels(page: Page): Promise<void> {
   await assertAccessible(page);
 }
 
+async function replace(page: Page): Promise<void> {
+  await ppn("n1", "move", "web", "n2", "--yes");
+  await until("web has a replica", async () => (await vm())?.copy_node === "n1" && (await vm())?.copy_state === "current");
+  await run(labTool, "off", "n2");
+  rmSync(`/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/n4/state`, { recursive: true });
+  await run(labTool, "start", "n4", "--seed", "10.99.0.1");
+  await go(page, "Machines");
+  await button(page, "Add a machine").click();
+  await button(page, "n4 wants to join: compare the words").click();
+  await page.getByLabel("Does it replace a machine?").selectOption({ label: "Yes, n2" });
+  await page.getByRole("dialog").getByText("any changes and snapshots of web").waitFor();
+  await assertAccessible(page);
+  await confirm(page, "The words match: admit");
+  await page.getByText("n4 has been admitted, and n2 has been revoked.").waitFor();
+  assert.equal(await machine("n2"), undefined);
+
+  await page.evaluate(() => (location.hash = "#/vms/web"));
+  await page.getByRole("link", { name: "Recover a machine’s VMs" }).click();
+  await problem(page, "vm-missing").waitFor();
+}
+
 async function checks(page: Page): Promise<void> {
   await button(page, "Run the checks").click();
   await page.getByRole("dialog").getByText("PPN can send you an email").waitFor();
@@ -121,9 +142,32 @@ async function protect(page: Page): Promise<void> {
   await page.getByText(/web would start on n1 after a manual failover, with data \d+ s old/).waitFor();
 }
 
+async function secondPort(page: Page): Promise<void> {
+  const inside = async () => (JSON.parse(await ppn("n1", "publish", "--json")) as { ports: Port[] }).ports.map((port) => port.vm_port);
+  await ppn("n1", "publish", "web", "8080:81", "--on", "n1");
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "web", exact: true }).first().click();
+  await button(page, "Unpublish port 8080").waitFor();
+  await button(page, "Publish").click();
+  assert.equal(await page.getByLabel("External port").inputValue(), "8081");
+  await page.getByLabel("External port").fill("8080");
+  await page.getByLabel("Listen on").selectOption("n1");
+  await button(page.getByRole("dialog"), "Publish").click();
+  await page.getByText("Port 8080 already leads to another port of web").waitFor();
+  assert.deepEqual(await inside(), [81]);
+  await confirm(page, "Replace the port");
+  assert.deepEqual(await inside(), [80]);
+  await ppn("n1", "unpublish", "web", "8080");
+}
+
 async function drain(page: Page): Promise<void> {
+  await ppn("n2", "image", "add", join(folder, "rare.raw"), "--name", "rare");
   await button(page, "Move all VMs").first().click();
   await page.getByRole("dialog").getByText("Moves to n1").waitFor();
+  await page.getByRole("dialog").getByText("the image rare").waitFor();
+  await assertAccessible(page);
+  await button(page.getByRole("dialog"), "Copy rare to n1").click();
+  await page.getByRole("dialog").getByText("the image rare").waitFor({ state: "detached" });
   await assertAccessible(page);
   await confirm(page, "Move VMs");
   assert.deepEqual([(await vm())?.node, (await machine("n2"))?.cordoned], ["n1", true]);
@@ -220,8 +264,10 @@ await visit("n1", async (here) => {
   await here.step("the checks of ppn doctor", () => checks(page));
   await here.step("cordon, and a replica from the button on Home", () => protect(page));
   await here.step("drain", () => drain(page));
+  await here.step("a second port asks before it replaces the first", () => secondPort(page));
   await here.step("a task is cancelled, and the history says who did what", () => cancel(page));
   await here.step("the daemon dies, and the machine sleeps", () => contact(page));
   await here.step("revoke", () => revoke(page));
+  await here.step("a replaced machine is revoked, and its VM can still be recovered", () => replace(page));
   await here.step("a reload keeps the session, and a lost one says what to do", () => sessions(here, page));
 });

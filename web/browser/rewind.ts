@@ -16,8 +16,14 @@ await visit("n1", async (here) => {
     await go(page, "Machines");
     await page.getByRole("link", { name: "n2", exact: true }).first().click();
     await button(page, "Revoke").click();
-    await page.getByText(/Without n2, the only replica of/).waitFor();
-    await page.getByText(/Without n2, .*the newer state/).waitFor();
+    await page
+      .getByRole("dialog")
+      .getByText(/the only replica of/)
+      .waitFor();
+    await page
+      .getByRole("dialog")
+      .getByText(/in its trash: the newer state/)
+      .waitFor();
     await button(page, "Cancel").click();
   });
 

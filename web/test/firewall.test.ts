@@ -6,6 +6,7 @@ import {
   firewallChanges,
   inactiveText,
   lostAccessText,
+  groupText,
   reachedByText,
   reachesText,
   typedFirewall,
@@ -61,4 +62,17 @@ test("the unchanged firewall of a sealed VM can be saved if the VM does not run"
 test("a restore explains the access that it has removed", () => {
   assert.match(lostAccessText("outbound-dropped", "books") ?? "", /^books has none of the original’s allowed addresses/);
   assert.equal(lostAccessText("from-a-later-release", "books"), undefined);
+});
+
+test("a VM is shown as isolated only if no other VM shares its group", () => {
+  const id = "01a2f5ef-e3a6-7213-a6bb-12f54a71cfe9";
+  const shop = { id, name: "shop", group: id, ipv6: "fd00::1" };
+  const clone = { id: "2", name: "shop-clone", group: id, ipv6: "fd00::2" };
+
+  assert.equal(groupText(shop, [shop]), "Isolated from other VMs");
+  assert.equal(groupText(shop, [shop, clone]), "Shared with shop-clone");
+  assert.equal(groupText(clone, [shop, clone]), "Shared with shop");
+  assert.equal(groupText({ ...clone, group: "sales" }, [shop]), "sales");
+  assert.doesNotMatch(reachedByText(shop, false, [shop]), /its group/);
+  assert.match(reachedByText(shop, false, [shop, clone]), /the VMs in its group/);
 });

@@ -7,6 +7,7 @@
 #include "cli/common/cli_only_copies.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_revoked.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
@@ -126,6 +127,12 @@ static int decide(struct cli *cli, const char *who, const char *folder, const ch
     return cli_finish(code);
 }
 
+static bool is_online(const json_t *node)
+{
+    const char *state = cli_text(node, "state");
+    return strcmp(state, "alive") == 0 || strcmp(state, "suspect") == 0;
+}
+
 /* Shows a living member and asks for confirmation, because a name may be mistyped or may now belong
  * to another machine. The node itself refuses an unknown name. */
 static int confirm(struct cli *cli, const char *who, const char *question)
@@ -138,8 +145,7 @@ static int confirm(struct cli *cli, const char *who, const char *question)
     {
         char seen[CLI_TEXT_MAX] = "now", typed[16] = "";
         const char *state = cli_text(node, "state");
-        if (!cli_node_meant(node, who) ||
-            (strcmp(state, "alive") != 0 && strcmp(state, "suspect") != 0))
+        if (!cli_node_meant(node, who) || !is_online(node))
             continue;
         if (!cli_flag(node, "self"))
             cli_age_text(cli_number(node, "seen_ms_ago", 0), seen);
@@ -157,6 +163,51 @@ static int confirm(struct cli *cli, const char *who, const char *question)
     return code;
 }
 
+/* Names what exists only on a member that is about to leave. Unless `yes` is set, it then asks if the
+ * member is online. For one that is offline, it asks only a person, and only if something would be
+ * lost, so that no script fails to lock out a stolen machine. */
+static int confirm_loss(struct cli *cli, const char *who, bool yes, const char *online_question)
+{
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    const json_t *node = cli_node_find(nodes, who);
+    bool loses = node != NULL && cli_warn_of_only_copies(cli, cli_text(node, "id"));
+    if (yes)
+        return CLI_OK;
+    if (node == NULL || is_online(node))
+        return confirm(cli, who, online_question);
+    return cli_confirm(cli, !loses || cli->json || isatty(STDIN_FILENO) != 1,
+                       "Revoke %s permanently?", cli_text(node, "name"));
+}
+
+/* What the log says about a machine that may no longer be a member. */
+struct former {
+    bool known, revoked, replaced;
+    struct ppn_node_id id;
+    char hex[(2 * PPN_ID_SIZE) + 1];
+    uint32_t rights;
+};
+
+static int look_up(struct cli *cli, const char *who, struct former *old)
+{
+    struct cli_admin admin;
+    const struct admission_member *member;
+    *old = (struct former){};
+    int code = cli_admin_open_log(cli, &admin);
+    old->known = code == CLI_OK && admission_node_find(admin.log, who, &old->id);
+    if (old->known) {
+        ppn_hex(old->id.bytes, sizeof(old->id.bytes), old->hex);
+        old->rights = admission_rights_last(admin.log, &old->id);
+        old->revoked = admission_membership(admin.log, &old->id) == ADMISSION_REVOKED;
+    }
+    for (uint32_t i = 0; old->known && (member = admission_member_at(admin.log, i)) != NULL; i++) {
+        struct ppn_node_id before = admission_replaced(admin.log, &member->id);
+        old->replaced |= ppn_node_id_equal(&before, &old->id) &&
+                         !ppn_node_id_equal(&member->id, &old->id);
+    }
+    cli_admin_close(&admin);
+    return code;
+}
+
 static int admit(struct cli *cli, const struct cli_keys *keys, const char *who, json_t *body)
 {
     if (cli_signs_here(cli, keys))
@@ -164,27 +215,51 @@ static int admit(struct cli *cli, const struct cli_keys *keys, const char *who, 
     return decide(cli, who, "joins", "/admit", body, "is admitted");
 }
 
+/* The node revokes an offline machine when it signs its replacement. A key file has to do that
+ * here. `keys_before` is the answer of GET /v1/encryption from before the admission. */
+static void retire(struct cli *cli, const struct cli_keys *keys, const char *name, const char *id,
+                   const json_t *keys_before)
+{
+    struct former old;
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    const json_t *node = cli_node_find(nodes, id);
+    if (look_up(cli, id, &old) != CLI_OK || !old.replaced)
+        return;
+    if (!old.revoked && cli_signs_here(cli, keys) && nodes != NULL && !is_online(node))
+        old.revoked = cli_sign_revoke_replaced(cli, keys, &old.id) == CLI_OK;
+
+    if (!old.revoked) {
+        cli_advise(cli, stderr, PPN_NEXT_OR(PPN_STEP(DRAIN, name), PPN_STEP(REVOKE, name)),
+                   "%s is still a member, which is a problem until you revoke it. Move any VMs "
+                   "that it runs ({next}), and then: {other}",
+                   name);
+        return;
+    }
+    (void)fprintf(stderr, "%s is revoked; its identity cannot join again.\n", name);
+    cli_encryption_revoked(cli, keys_before, name, stderr);
+    cli_name_unconfirmed(cli);
+}
+
 /* The old machine is looked up first, because the new one may take its name. */
 static int admit_instead(struct cli *cli, const struct cli_keys *keys, const char *who,
                          const char *replaces, json_t *body)
 {
-    struct cli_admin admin;
-    struct ppn_node_id old;
-    int code = cli_admin_open_log(cli, &admin);
-    bool known = code == CLI_OK && admission_node_find(admin.log, replaces, &old);
-    uint32_t rights = known ? admission_rights_last(admin.log, &old) : 0;
-    cli_admin_close(&admin);
+    struct former old;
+    int code = look_up(cli, replaces, &old);
     if (code != CLI_OK) {
         json_decref(body);
         return code;
     }
     json_t *ports = cli_ports_before(cli);
+    json_auto_t *keys_before = cli_fetch(cli, "/v1/encryption");
     code = admit(cli, keys, who, body);
+    if (code == CLI_OK && old.known && !old.revoked)
+        retire(cli, keys, replaces, old.hex, keys_before);
     cli_ports_name(cli, ports);
     if (code == CLI_OK)
         cli_warn_unseen_ports(cli, replaces);
-    if (code == CLI_OK && known)
-        cli_compare_replacement(cli, who, rights);
+    if (code == CLI_OK && old.known)
+        cli_compare_replacement(cli, who, old.rights);
     return code;
 }
 
@@ -198,10 +273,9 @@ static int cmd_admit(struct cli *cli)
 {
     int code = CLI_OK;
     if (given.replaces != NULL)
-        cli_warn_of_only_copies(cli, given.replaces);
-    if (given.replaces != NULL && !given.yes)
-        code = confirm(cli, given.replaces,
-                       "It will no longer own the VMs that were created from it. Continue? [y/N] ");
+        code = confirm_loss(
+            cli, given.replaces, given.yes,
+            "It will no longer own the VMs that were created from it. Continue? [y/N] ");
     if (code != CLI_OK)
         return code;
     json_t *body = json_incref(cli->body);
@@ -221,8 +295,9 @@ static const struct cli_option admit_options[] = {
     {"--relay", "allow the machine to relay traffic for other machines", .key = "relay",
      .json = "true"},
     {"--role ROLE", .take = take_role, .key = "relay", .json = "true"},
-    {"--replaces NODE", "let the machine replace NODE and inherit its VMs", .text = &given.replaces,
-     .key = "replaces"},
+    {"--replaces NODE",
+     "let the machine replace NODE and inherit its VMs; revoke NODE if it is offline",
+     .text = &given.replaces, .key = "replaces"},
     {"--yes", "do not ask for confirmation, even if NODE is online", .flag = &given.yes},
     {"--lease TIME", "end the membership after TIME, unless ppn seal --renew extends it", LEASE},
     {"--label K=V", "set a label that the machine cannot change (repeatable)",
@@ -277,6 +352,26 @@ static int revoke_by_node(struct cli *cli, const char *who, const char *vms, con
     return decide(cli, who, "nodes", "/revoke", body, "is revoked; its identity cannot join again");
 }
 
+/* A replacement revokes the old machine, but leaves its ports open. Revoking it afterwards succeeds,
+ * and settles them. */
+static bool is_retired(struct cli *cli, const char *who)
+{
+    struct former old;
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    return nodes != NULL && cli_node_find(nodes, who) == NULL &&
+           look_up(cli, who, &old) == CLI_OK && old.revoked && old.replaced;
+}
+
+static int revoke_again(struct cli *cli, const char *who)
+{
+    struct cli_revoked revoked = {.who = who, .ports = cli_ports_before(cli)};
+    if (cli->json)
+        cli_print_json(json_pack("{si}", "schema", API_SCHEMA));
+    else
+        (void)printf("%s is already revoked, and has been replaced\n", who);
+    return cli_revoked_after(cli, &revoked, CLI_OK, given.ports, !given.yes);
+}
+
 static int cmd_revoke(struct cli *cli)
 {
     given.yes = given.yes || isatty(STDIN_FILENO) != 1;
@@ -292,11 +387,12 @@ static int cmd_revoke(struct cli *cli)
     if (given.ports != NULL && strcmp(given.ports, "keep") != 0 &&
         strcmp(given.ports, "close") != 0)
         return cli_usage(cli, "--ports: keep or close");
+    if (is_retired(cli, cli->args[0]))
+        return cli_finish(revoke_again(cli, cli->args[0]));
     if (given.vms == NULL)
         cli_warn_unseen(cli, cli->args[0]);
-    cli_warn_of_only_copies(cli, cli->args[0]);
-    int code = given.yes || cli->json ? CLI_OK
-                                      : confirm(cli, cli->args[0], "Remove it permanently? [y/N] ");
+    int code =
+        confirm_loss(cli, cli->args[0], given.yes || cli->json, "Remove it permanently? [y/N] ");
     if (code != CLI_OK)
         return code;
     struct cli_revoked revoked = cli_revoked_before(cli, cli->args[0]);

@@ -236,7 +236,7 @@ static int publish(struct up *up)
     int code = CLI_OK;
     for (size_t i = 0; i < json_array_size(up->ports); i++) {
         json_t *port = json_array_get(up->ports, i);
-        int one = cli_publish(up->cli, vm_name(up), json_incref(port));
+        int one = cli_publish(up->cli, vm_name(up), json_incref(port), true);
         if (one != CLI_OK)
             cli_advise(up->cli, stderr, PPN_NEXT(PUBLISH, vm_name(up)),
                        "The app is running anyway. To try again, use {next}.");

@@ -112,6 +112,14 @@ static void publish(struct transition *t, struct member *member, json_t *request
     }
     cli_progress_clear(&progress);
 
+    /* The plan has shown that the port will lead to another port of the VM. */
+    if (error != PPN_OK && failure.failure.advice.cause == PPN_CAUSE_PORT_PUBLISHED) {
+        json_auto_t *replacing = json_copy(request);
+        (void)json_object_set_new(replacing, "replace", json_true());
+        call.body = replacing;
+        error = cli_request(cli, &call, &text, &failure);
+    }
+
     json_auto_t *answer = error == PPN_OK ? json_loads(text, 0, NULL) : NULL;
     free(text);
     cli_copy_warning(answer);

@@ -137,7 +137,7 @@ static void publish_again(const struct restore *restore, const json_t *result, b
                        domain ? "--domain " : "", port);
         cli_clean(advice);
         if (!alone || skipped || domain || restore->cli->json || !cli_publish_parse(port, body) ||
-            cli_publish(restore->cli, name, json_incref(body)) != CLI_OK)
+            cli_publish(restore->cli, name, json_incref(body), false) != CLI_OK)
             (void)fprintf(stderr, "To publish it like the original: %s\n", advice);
         json_decref(body);
     }

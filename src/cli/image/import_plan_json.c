@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/number.h"
+#include "base/vm_group.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/import_plan.h"
 
@@ -359,8 +360,11 @@ static void add_network(json_t *items, const struct import_plan *plan)
 static void add_other_settings(json_t *items, const struct import_plan *plan)
 {
     const struct import_source *source = plan->source;
+    bool inherits = source->group != NULL && plan->options->group == NULL;
 
-    if (source->group != NULL && source->group[0] != '\0' && plan->options->group == NULL)
+    if (inherits && ppn_group_isolates(source->group))
+        (void)add(items, "group", "Group", KEPT, "Isolated from other VMs");
+    else if (inherits && source->group[0] != '\0')
         set_text(
             add(items, "group", "Group", CHANGED, "The default group instead of %s", source->group),
             "hint", "To choose a group, add --group NAME.");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/common/cli_advice.h"
+#include "cli/common/cli_only_copies.h"
 #include "cli/common/cli_print.h"
 
 static void print_line(const struct cli *cli, enum cli_colour colour, const char *before,
@@ -83,6 +84,7 @@ static void print_node(const struct cli *cli, const json_t *answer)
     print_effects(cli, json_object_get(answer, "vms"));
     print_effects(cli, json_object_get(answer, "effects"));
     print_power_cut(cli, answer);
+    (void)cli_only_copies_print(cli, stdout, answer, NULL);
 }
 
 static int run(struct cli *cli)

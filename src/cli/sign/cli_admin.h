@@ -73,6 +73,10 @@ int cli_sign_deny(struct cli *cli, const struct cli_keys *keys, const char *who)
 int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *who, const char *vms,
                     const char *reason);
 
+/* Revokes a machine that has just been replaced. It prints only errors. */
+int cli_sign_revoke_replaced(struct cli *cli, const struct cli_keys *keys,
+                             const struct ppn_node_id *id);
+
 /* ppn revoke --invite, with or without --key. who: the id that ppn invites shows. */
 int cli_close_invite(struct cli *cli, const struct cli_keys *keys, const char *who,
                      const char *reason);

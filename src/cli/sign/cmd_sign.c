@@ -302,6 +302,22 @@ int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *wh
     return code;
 }
 
+int cli_sign_revoke_replaced(struct cli *cli, const struct cli_keys *keys,
+                             const struct ppn_node_id *id)
+{
+    struct admission_entry entry = {
+        .kind = ADMISSION_REVOKE,
+        .as.revoke = {.subject = admission_node_key(id), .reason = "replaced"}};
+    struct cli_admin admin;
+    int code = cli_admin_open(cli, keys, &admin);
+    if (code == CLI_OK)
+        code = may_revoke(cli, &admin);
+    if (code == CLI_OK)
+        code = cli_admin_sign(cli, &admin, &entry);
+    cli_admin_close(&admin);
+    return code;
+}
+
 /* ---- the VMs of a revoked node ---- */
 
 static bool runs_there(const json_t *vm, const char *node)

@@ -114,10 +114,9 @@ static void show_rules(const struct cli *cli, const json_t *vm)
                  cli_text(vm, "node"), why);
 }
 
-void cli_firewall_show(const struct cli *cli, const json_t *vm, bool rented)
+void cli_firewall_show(const struct cli *cli, const json_t *vm, bool rented, bool alone)
 {
     bool has_rules = json_array_size(json_object_get(vm, "outbound")) > 0;
-    bool alone = strcmp(cli_text(vm, "group"), cli_text(vm, "id")) == 0;
     bool disconnected = strcmp(cli_text(vm, "lan_state"), "disconnected") == 0;
     long long vlan = cli_number(vm, "lan_vlan", 0);
     const char *group = alone ? "" : " and the VMs of its group";

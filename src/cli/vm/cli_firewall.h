@@ -15,4 +15,4 @@ void cli_outbound_text(const json_t *rules, char *text, size_t capacity);
 void cli_firewall_advise(const json_t *body, const json_t *vm);
 
 /* Prints what a VM can reach. `rented` says whether its machine is rented. */
-void cli_firewall_show(const struct cli *cli, const json_t *vm, bool rented);
+void cli_firewall_show(const struct cli *cli, const json_t *vm, bool rented, bool alone);

@@ -11,8 +11,9 @@
 /* Parses "443", "8080:80" or "53/udp" into the body. False: invalid. */
 bool cli_publish_parse(const char *text, json_t *body);
 bool cli_publish_set(const struct input_port *port, json_t *body);
-/* Publishes it and says where the VM answers. Takes the body over. */
-int cli_publish(struct cli *cli, const char *vm, json_t *body);
+/* Publishes it and says where the VM answers. Takes the body over. If the port already leads to
+ * another port of the VM, this asks first, unless `yes` is set. */
+int cli_publish(struct cli *cli, const char *vm, json_t *body, bool yes);
 /* Only says where the VM answers. `port` is from the answer to POST /v1/vms/VM/ports. */
 void cli_publish_report(struct cli *cli, const char *vm, const json_t *port);
 /* Prints the addresses of this VM's published ports, from the API's list. */

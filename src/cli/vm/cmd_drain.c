@@ -17,7 +17,8 @@ struct preview {
     json_t *restarts; /* ids of the VMs that need a restart */
     json_t *rented;   /* ids of the VMs that go to a rented machine */
     json_t *usb;      /* ids of the VMs that lose a USB device */
-    json_t *images;   /* names of the images that no other node has */
+    json_t *moving;   /* ids of the VMs that have a plan */
+    json_t *what_if;  /* what exists only on a node that is drained, or NULL */
 };
 
 /* Asks for a dry run of the VM's move. A refusal is recorded in `left`, and is not an error. */
@@ -46,6 +47,8 @@ static void plan_move(struct cli *cli, const json_t *vm, struct preview *preview
                                               cli_text(vm, "name"), "why", failure.failure.text));
     else
         (void)json_array_append(preview->plans, plan);
+    if (plan != NULL)
+        (void)json_array_append(preview->moving, json_object_get(vm, "id"));
     if (cli_plan_is(plan, "restart"))
         (void)json_array_append(preview->restarts, json_object_get(vm, "id"));
     if (cli_flag(plan, "to_rented"))
@@ -66,18 +69,6 @@ static const json_t *find_node(const json_t *answer, const char *who)
             return node;
     }
     return NULL;
-}
-
-static void find_images(struct cli *cli, const char *node, struct preview *preview)
-{
-    json_auto_t *images = cli_fetch_list(cli, "/v1/images");
-    for (size_t i = 0; i < json_array_size(images); i++) {
-        const json_t *image = json_array_get(images, i), *nodes = json_object_get(image, "nodes");
-        const char *only =
-            json_array_size(nodes) == 1 ? json_string_value(json_array_get(nodes, 0)) : NULL;
-        if (only != NULL && strcmp(only, node) == 0 && cli_text(image, "name")[0] != '\0')
-            (void)json_array_append(preview->images, json_object_get(image, "name"));
-    }
 }
 
 static bool runs(const json_t *vm)
@@ -111,11 +102,11 @@ static int make_preview(struct cli *cli, const char *who, struct preview *previe
             plan_move(cli, vm, preview);
     }
     if (answer != NULL && !preview->reboots)
-        find_images(cli, cli_text(node, "name"), preview);
+        preview->what_if = cli_only_copies_fetch(cli, cli_text(node, "id"));
     return code;
 }
 
-static void print_preview(FILE *out, const struct preview *preview)
+static void print_preview(const struct cli *cli, FILE *out, const struct preview *preview)
 {
     for (size_t i = 0; i < json_array_size(preview->plans); i++)
         cli_plan_print(out, json_array_get(preview->plans, i));
@@ -125,22 +116,18 @@ static void print_preview(FILE *out, const struct preview *preview)
                       preview->reboots ? ", so it is shut down and started again" : "",
                       cli_text(vm, "why"));
     }
-    for (size_t i = 0; i < json_array_size(preview->images); i++) {
-        const char *name = json_string_value(json_array_get(preview->images, i));
-        (void)fprintf(out,
-                      "Only this machine has the image %s. To keep it, run this on another "
-                      "machine: ppn image fetch %s\n",
-                      name, name);
-    }
     if (json_array_size(preview->plans) + json_array_size(preview->left) == 0)
         (void)fputs("There is no VM to move.\n", out);
+    (void)cli_only_copies_print(cli, out, preview->what_if, preview->moving);
+    if (!preview->reboots && json_array_size(preview->plans) > 0)
+        (void)fputs("A VM that moves may leave its old disk on this machine as its replica.\n", out);
 }
 
 static int begin(struct cli *cli, const struct cli_task *task, const char *target,
                  const struct preview *preview)
 {
     size_t restarts = json_array_size(preview->restarts), rented = json_array_size(preview->rented);
-    print_preview(stderr, preview);
+    print_preview(cli, stderr, preview);
     int code = cli_confirm(cli, task->yes || restarts == 0,
                            "Move them, and restart %zu of them once?", restarts);
     if (code == CLI_OK)
@@ -172,7 +159,7 @@ static void warn_of_phrase(struct cli *cli, const char *who)
 static int begin_reboot(struct cli *cli, const struct cli_task *task, const char *target,
                         const struct preview *preview, bool shut_down)
 {
-    print_preview(stderr, preview);
+    print_preview(cli, stderr, preview);
     int code = cli_confirm(cli, task->yes, "Reboot it?");
     if (code != CLI_OK)
         return code;
@@ -193,28 +180,28 @@ static int run(struct cli *cli)
     char target[API_TARGET_MAX];
     if (!cli_target(target, sizeof(target), "nodes", cli->args[0], reboots ? "/reboot" : "/drain"))
         return cli_usage(cli, "give the name of a machine");
-    struct preview preview = {reboots,      false,        json_array(), json_array(),
-                              json_array(), json_array(), json_array(), json_array()};
+    struct preview preview = {reboots,      false,        json_array(), json_array(), json_array(),
+                              json_array(), json_array(), json_array(), NULL};
     int code = make_preview(cli, cli->args[0], &preview);
     if (reboots && preview.encrypted)
         warn_of_phrase(cli, cli->args[0]);
-    if (code == CLI_OK && !reboots)
-        cli_warn_of_only_copies(cli, cli->args[0]);
     if (code == CLI_OK && !dry_run && reboots)
         code = begin_reboot(cli, &task, target, &preview, shut_down);
     else if (code == CLI_OK && !dry_run)
         code = begin(cli, &task, target, &preview);
     else if (code == CLI_OK && cli->json)
-        cli_print_json(json_pack("{si sO sO}", "schema", API_SCHEMA, "plans", preview.plans, "left",
-                                 preview.left));
+        cli_print_json(json_pack("{si sO sO sO*}", "schema", API_SCHEMA, "plans", preview.plans,
+                                 "left", preview.left, "only_there",
+                                 json_object_get(preview.what_if, "only_there")));
     else if (code == CLI_OK)
-        print_preview(stdout, &preview);
+        print_preview(cli, stdout, &preview);
     json_decref(preview.plans);
     json_decref(preview.left);
     json_decref(preview.restarts);
     json_decref(preview.rented);
     json_decref(preview.usb);
-    json_decref(preview.images);
+    json_decref(preview.moving);
+    json_decref(preview.what_if);
     return cli_finish(code);
 }
 

@@ -6,6 +6,8 @@
 #include "base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
+#include "cli/common/cli_task.h"
 #include "cli/sign/cli_effects.h"
 #include "cli/vm/cli_publish.h"
 
@@ -96,18 +98,36 @@ void cli_publish_report(struct cli *cli, const char *vm, const json_t *port)
     cli_warn_leased_signer(cli);
 }
 
-int cli_publish(struct cli *cli, const char *vm, json_t *body)
+/* "replace" is sent only after a refusal, because an older node does not know the field. */
+int cli_publish(struct cli *cli, const char *vm, json_t *body, bool yes)
 {
-    char target[TARGET_MAX];
-    json_auto_t *answer = NULL;
-    if (!cli_target(target, sizeof(target), "vms", vm, "/ports")) {
-        json_decref(body);
+    char target[TARGET_MAX], *text = NULL;
+    json_auto_t *request = body;
+    struct api_client_call call = {.method = API_POST, .target = target, .body = request};
+    struct api_client_failure failure = {};
+    if (!cli_target(target, sizeof(target), "vms", vm, "/ports"))
         return cli_usage(cli, "the name is too long");
+
+    enum ppn_error error = cli_request(cli, &call, &text, &failure);
+    if (error != PPN_OK && failure.failure.advice.cause == PPN_CAUSE_PORT_PUBLISHED) {
+        int code = cli_confirm(cli, yes, "%s. Replace it?", failure.failure.text);
+        if (code != CLI_OK)
+            return code;
+        (void)json_object_set_new(request, "replace", json_true());
+        error = cli_request(cli, &call, &text, &failure);
     }
-    int code = cli_simple(cli, API_POST, target, body, &answer);
-    if (code == CLI_OK && !cli->json)
+    if (error != PPN_OK)
+        return cli_request_failed(cli, &call, &failure);
+
+    json_auto_t *answer = json_loads(text, 0, NULL);
+    if (cli->json) {
+        (void)fputs(text, stdout);
+    } else {
+        cli_copy_warning(answer);
         cli_publish_report(cli, vm, json_object_get(answer, "port"));
-    return code;
+    }
+    free(text);
+    return CLI_OK;
 }
 
 void cli_publish_show(const struct cli *cli, const json_t *ports, const json_t *vm)
@@ -159,6 +179,7 @@ static int list(struct cli *cli)
 }
 
 static const char *on, *domain;
+static bool replaces;
 
 static int cmd_publish(struct cli *cli)
 {
@@ -171,7 +192,7 @@ static int cmd_publish(struct cli *cli)
         json_t *body = json_pack("{s:s}", "domain", domain);
         if (on != NULL)
             (void)json_object_set_new(body, "node", json_string(on));
-        return cli_finish(cli_publish(cli, cli->args[0], body));
+        return cli_finish(cli_publish(cli, cli->args[0], body, replaces));
     }
     for (int i = 1; i < cli->arg_count && code == CLI_OK; i++) {
         json_t *body = json_object();
@@ -181,7 +202,7 @@ static int cmd_publish(struct cli *cli)
         }
         if (on != NULL)
             (void)json_object_set_new(body, "node", json_string(on));
-        code = cli_publish(cli, cli->args[0], body);
+        code = cli_publish(cli, cli->args[0], body, replaces);
     }
     return cli_finish(code);
 }
@@ -193,10 +214,11 @@ static const struct cli_option publish_options[] = {
      .text = &on},
     {"--domain DOMAIN", "publish the VM's web server on the internet under this domain name",
      .text = &domain},
+    {"--yes", "do not ask if PORT already leads to another port of the VM", .flag = &replaces},
     {0}};
 
 CLI_COMMAND(cli_publish_command, "publish",
-            "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [--on NODE]]",
+            "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [--on NODE] [--yes]]",
             "Makes a VM's port reachable, or lists the published ports", .run = cmd_publish,
             .options = publish_options, .arguments = {0, CLI_MANY, "/v1/vms"},
             .examples = "ppn publish web 8080:80\nppn publish web --domain shop.example.com\n");

@@ -208,7 +208,7 @@ static int publish(struct cli *cli, const struct run_request *ask, const json_t 
     size_t index;
     json_array_foreach(ask->ports, index, port)
     {
-        int one = cli_publish(cli, cli_text(vm, "name"), json_incref(port));
+        int one = cli_publish(cli, cli_text(vm, "name"), json_incref(port), false);
         if (one != CLI_OK)
             (void)fprintf(stderr, "The VM runs anyway. To try again: ppn publish %s %lld:%lld\n",
                           cli_text(vm, "name"), (long long)cli_number(port, "port", 0),

@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "base/rights.h"
 #include "base/vm.h"
+#include "base/vm_group.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
@@ -275,8 +276,11 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
     else if (group[0] == '\0')
         cli_fact(cli, "reached", CLI_PLAIN,
                  "by your machines and devices, and the VMs of the default group");
-    else if (strcmp(group, cli_text(vm, "id")) == 0)
+    else if (ppn_group_isolates(group) && count == 0)
         cli_fact(cli, "reached", CLI_PLAIN, "by your machines and devices, and no VM");
+    else if (ppn_group_isolates(group))
+        cli_fact(cli, "reached", CLI_YELLOW, "by your machines and devices, and the VM%s %s",
+                 count == 1 ? "" : "s", names);
     else if (count == 0)
         cli_fact(cli, "reached", CLI_PLAIN,
                  "by your machines and devices; the group %s has no other VM", group);
@@ -285,7 +289,7 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
                  "by your machines and devices, and the VM%s %s of the group %s",
                  count == 1 ? "" : "s", names, group);
     cli_publish_show(cli, all->ports, vm);
-    cli_firewall_show(cli, vm, is_rented(all, vm));
+    cli_firewall_show(cli, vm, is_rented(all, vm), ppn_group_isolates(group) && count == 0);
 }
 
 static void show_report(const struct cli *cli, const json_t *vm)

@@ -6,6 +6,7 @@
 #include "admission/author.h"
 #include "admission/releases.h"
 #include "admission/token.h"
+#include "api/api_json.h"
 #include "api/api_request.h"
 #include "base/host.h"
 #include "node/pool/flows.h"
@@ -18,6 +19,7 @@
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
+#include "node/pool/former.h"
 #include "os/os_address.h"
 #include "upgrade/feed_view.h"
 #include "upgrade/upgrade.h"
@@ -33,6 +35,10 @@ struct deciding {
     uint32_t uses;
     int64_t expires_unix_ms;
     char token[ADMISSION_TOKEN_TEXT_MAX];
+    /* For an admission that replaces a machine. */
+    const struct node_flows *flows;
+    struct ppn_node_id replaced;
+    char replaced_name[PPN_NAME_MAX + 1];
 };
 
 static void on_gone(void *context, struct api_request *request)
@@ -250,6 +256,72 @@ static const struct api_field admit_fields[] = {TERMS_ROWS,
                                                 {API_BOOL(struct terms, relay, "relay")},
                                                 API_FIELDS_END};
 
+/* Answers for the admission, which stands even if the revocation has failed. */
+static void on_replaced(void *context, const struct ppn_failure *failure)
+{
+    struct deciding *deciding = context;
+    json_t *old = api_json_member(&deciding->replaced, deciding->replaced_name);
+    (void)json_object_update_new(old, json_pack("{sb ss*}", "revoked", failure == NULL, "reason",
+                                                failure != NULL ? failure->text : NULL));
+    json_t *answer =
+        json_pack("{so so}", "node", api_json_member(&deciding->id, deciding->name), "replaced", old);
+    if (deciding->request != NULL)
+        api_reply_json(deciding->request, answer);
+    else
+        json_decref(answer);
+    free(deciding);
+}
+
+/* A replaced machine is revoked, because whoever gets it could otherwise rejoin. One that is online
+ * may still be serving the office. Like one that this key cannot revoke, it stays a member, and is
+ * the problem node-replaced. */
+static void revoke_replaced(void *context, const struct ppn_failure *failure)
+{
+    struct deciding *deciding = context;
+    const struct node_flows *flows = deciding->flows;
+    if (failure != NULL) {
+        on_done(deciding, failure);
+        return;
+    }
+    if (admission_membership(flows->pool->log, &deciding->replaced) == ADMISSION_REVOKED) {
+        on_replaced(deciding, NULL);
+        return;
+    }
+    if (flows->pool->stopping || node_member_is_online(flows->pool, &deciding->replaced)) {
+        on_replaced(deciding, &PPN_FAILURE(PPN_ERROR_CONFLICT, "it is online"));
+        return;
+    }
+
+    struct admission_key subject = admission_node_key(&deciding->replaced);
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make_revoke(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                              &subject, "replaced", &signing->made, &signing->why);
+    admission_keypair_wipe(&signing->pair);
+    if (error != PPN_OK)
+        on_replaced(deciding, &signing->why);
+    else
+        node_log_submit(flows->log, admission_made_slice(&signing->made), on_replaced, deciding);
+}
+
+static void submit_replacement(const struct node_call *call, struct ppn_slice entry,
+                               const struct admission_admit *admit)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct deciding *deciding = node_call_allocate(call, sizeof(*deciding));
+    if (deciding == NULL)
+        return;
+    *deciding = (struct deciding){.request = call->request,
+                                  .id = admit->node,
+                                  .flows = call->flows,
+                                  .replaced = admit->replaces};
+    (void)ppn_text_copy(deciding->name, sizeof(deciding->name), admit->name);
+    (void)ppn_text_copy(deciding->replaced_name, sizeof(deciding->replaced_name),
+                        node_former_name(call->flows->pool, &admit->replaces, scratch));
+    api_request_watch(call->request, &(struct api_watch){.context = deciding, .gone = on_gone});
+    node_log_submit(call->flows->log, entry, revoke_replaced, deciding);
+}
+
 static void serve_join_admit(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
@@ -283,7 +355,10 @@ static void serve_join_admit(const struct node_call *call)
     if (!end_signing(call, signing, error))
         return;
     node_keys_admitted(flows->keys, &admit.node);
-    submit_about(call, admission_made_slice(&signing->made), &admit.node, admit.name);
+    if (asked->replaces[0] != '\0' && !ppn_node_id_equal(&admit.replaces, &admit.node))
+        submit_replacement(call, admission_made_slice(&signing->made), &admit);
+    else
+        submit_about(call, admission_made_slice(&signing->made), &admit.node, admit.name);
 }
 
 const struct node_action node_action_join_admit = {

@@ -20,6 +20,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
 #include "os/os_clock.h"
+#include "vm/core/vm_publish.h"
 #include "vm/host/vm_host.h"
 
 /* A port that is being published. The answering node is asked first, then the VM's node. */
@@ -30,6 +31,7 @@ struct publishing {
     struct ppn_publication publication;
     struct node_publish_ask ask;
     bool is_signed;
+    struct node_directory_wait wait; /* for the current ports of the VM */
 };
 
 /* ---- views ---- */
@@ -179,6 +181,7 @@ struct asked {
     char domain[PPN_DOMAIN_MAX + 1]; /* "": a port */
     uint16_t port, vm_port;
     bool udp;
+    bool replace; /* the port may already lead to another port of the VM */
     /* The answering node; "": a machine in the LAN of the VM's node, or for a domain the only
      * machine with a public address. */
     char node[PPN_NAME_MAX + 1];
@@ -207,6 +210,7 @@ static const struct api_field publish_fields[] = {
     {API_POSITIVE(struct asked, port, "port", UINT16_MAX)},
     {API_POSITIVE(struct asked, vm_port, "vm_port", UINT16_MAX)},
     {API_NAME(struct asked, node, "node")},
+    {API_BOOL(struct asked, replace, "replace")},
     API_FIELDS_END};
 
 static void read_publish(struct api_fields *fields, void *arguments)
@@ -335,6 +339,76 @@ static bool describe_asked(const struct node_call *call, const struct asked *ask
     return true;
 }
 
+static void ask_answering_node(struct publishing *publishing)
+{
+    const struct ppn_node_id *node = &publishing->publication.node;
+    api_request_watch(publishing->request,
+                      &(struct api_watch){.context = publishing, .gone = on_gone});
+    node_publish_ask(publishing->flows->publish,
+                     ppn_node_id_is_zero(node) ? &publishing->vm.node : node,
+                     &publishing->publication, &publishing->ask);
+}
+
+struct displaced {
+    const struct ppn_publication *wanted;
+    uint16_t vm_port; /* where the port leads now; 0 if nothing would be displaced */
+};
+
+static void look_for_displaced(void *context, const struct ppn_publication *known,
+                               const struct ppn_node_id *host)
+{
+    struct displaced *displaced = context;
+    (void)host;
+    if (ppn_request_id_equal(&known->vm, &displaced->wanted->vm) &&
+        vm_publication_replaces(known, displaced->wanted) &&
+        known->vm_port != displaced->wanted->vm_port)
+        displaced->vm_port = known->vm_port;
+}
+
+/* Repeating a publication is allowed, but changing where the port leads unpublishes a service. */
+static void publish_unless_displacing(void *context)
+{
+    struct publishing *publishing = context;
+    const struct ppn_publication *wanted = &publishing->publication;
+    struct displaced displaced = {.wanted = wanted};
+    if (publishing->request != NULL && publishing->flows->pool->stopping) {
+        api_reply_error(publishing->request, PPN_ERROR_CLOSED, "ppn-node is stopping");
+    } else if (publishing->request != NULL) {
+        node_publication_each(publishing->flows->directory, look_for_displaced, &displaced);
+        if (displaced.vm_port == 0) {
+            ask_answering_node(publishing);
+            return;
+        }
+        api_reply_with(publishing->request, PPN_ERROR_CONFLICT, PPN_CAUSE(PORT_PUBLISHED),
+                       "%sport %u already leads to port %u of %s; choose another port, or replace "
+                       "that one",
+                       wanted->udp ? "UDP " : "", wanted->port, displaced.vm_port,
+                       publishing->vm.info.config.name);
+    }
+    free(publishing);
+}
+
+static void on_gone_while_listing(void *context, struct api_request *request)
+{
+    (void)request;
+    ((struct publishing *)context)->request = NULL;
+}
+
+/* The VM's node is asked for its list first, because the previous command may have changed it. */
+static void check_displaced(struct publishing *publishing)
+{
+    const struct node_flows *flows = publishing->flows;
+    const struct ppn_node_id *host = &publishing->vm.node;
+    publishing->wait =
+        (struct node_directory_wait){.context = publishing, .done = publish_unless_displacing};
+    api_request_watch(publishing->request,
+                      &(struct api_watch){.context = publishing, .gone = on_gone_while_listing});
+    if (ppn_node_id_equal(host, &flows->pool->identity.id) ||
+        !node_member_alive(flows->pool, host) ||
+        node_directory_ask(flows->directory, host, &publishing->wait) != PPN_OK)
+        publish_unless_displacing(publishing);
+}
+
 static void serve_vm_publish(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
@@ -358,10 +432,10 @@ static void serve_vm_publish(const struct node_call *call)
     memcpy(publication->ipv6, vm.info.status.address.ipv6, sizeof(publication->ipv6));
     publishing->ask.context = publishing;
     publishing->ask.done = on_answer;
-    struct api_watch watch = {.context = publishing, .gone = on_gone};
-    api_request_watch(request, &watch);
-    node_publish_ask(flows->publish, ppn_node_id_is_zero(&asked.node) ? &vm.node : &asked.node,
-                     publication, &publishing->ask);
+    if (((const struct asked *)call->arguments)->replace || asked.domain[0] != '\0')
+        ask_answering_node(publishing);
+    else
+        check_displaced(publishing);
 }
 
 const struct node_action node_action_vm_publish = {

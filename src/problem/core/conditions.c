@@ -11,6 +11,7 @@ static const struct {
     enum alert_kind kind;
 } alerts[] = {{PROBLEM_NODE_DOWN, ALERT_SILENT},
               {PROBLEM_NODE_DOWN_UNSEEN, ALERT_SILENT},
+              {PROBLEM_NODE_DOWN_REPLACED, ALERT_SILENT},
               {PROBLEM_DISK_MISSING, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILED, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILING, ALERT_DISK_FAILING},

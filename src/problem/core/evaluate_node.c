@@ -83,6 +83,23 @@ static void evaluate_liveness(struct problem_list *list, const struct problem_po
                     PROBLEM_NUMBER(PPN_PORT_PEER));
 }
 
+/* This takes the place of the problems that would advise bringing the machine back. */
+static void evaluate_replaced(struct problem_list *list, const struct problem_node *node)
+{
+    bool down = node->liveness >= PROBLEM_DOWN;
+    if (down && node->replicated_vms.count > 0)
+        PROBLEM_ADD(list, REPLACED_WITH_REPLICAS, &node->subject, node->successor, node->vms.text);
+    else if (!down && node->vms.count > 0)
+        PROBLEM_ADD(list, REPLACED_WITH_VMS, &node->subject, node->successor, node->vms.text);
+    else
+        PROBLEM_ADD(list, REPLACED, &node->subject, node->successor);
+
+    /* Without this, the alert would report that the machine is back. */
+    if (node->liveness == PROBLEM_DOWN)
+        PROBLEM_ADD(list, NODE_DOWN_REPLACED, &node->subject, node->state, node->successor)
+            ->implied = true;
+}
+
 static void evaluate_keys(struct problem_list *list, const struct problem_node *node)
 {
     const struct problem_report *disk = &node->disk_key.unsealed, *unsealed = &node->unsealed;
@@ -190,7 +207,7 @@ static void evaluate_software(struct problem_list *list, const struct problem_po
 static void evaluate_battery(struct problem_list *list, const struct problem_node *node)
 {
     const struct ppn_load *load = node->load;
-    if (is_out_of_power(node))
+    if (is_out_of_power(node) && node->successor == NULL)
         PROBLEM_ADD_ROW(list, node->vms.count > 0 ? PROBLEM_OUT_OF_POWER_VMS : PROBLEM_OUT_OF_POWER,
                         &node->subject, node->vms.count > 0 ? node->vms.text : NULL)
             ->level = ALERT_MAINS_LOW;
@@ -259,7 +276,10 @@ static void evaluate_zone(struct problem_list *list, struct problem_pool *pool,
 void problem_evaluate_node(struct problem_list *list, struct problem_pool *pool,
                            const struct problem_node *node)
 {
-    evaluate_liveness(list, pool, node);
+    if (node->successor != NULL)
+        evaluate_replaced(list, node);
+    else
+        evaluate_liveness(list, pool, node);
     evaluate_keys(list, node);
     evaluate_trust(list, pool, node);
     evaluate_disks(list, node);

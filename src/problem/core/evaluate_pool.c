@@ -116,6 +116,7 @@ static bool is_gone(const struct problem_list *list, const char *node)
     const struct problem *silent = problem_find(list, "node-not-alive", node);
     return (silent != NULL && silent->row != PROBLEM_NODE_SUSPECT) ||
            problem_find(list, "vms-stranded", node) != NULL ||
+           problem_find(list, "node-replaced", node) != NULL ||
            problem_find(list, "takeover", node) != NULL;
 }
 

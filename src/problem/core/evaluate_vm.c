@@ -400,10 +400,14 @@ void problem_evaluate_vm(struct problem_list *list, struct problem_pool *pool,
     if (node->liveness >= PROBLEM_DOWN) {
         /* A machine that is asking for the key of its disk has newer data than the replica. */
         bool replicated = has_replica(protection) && node->disk_key.words == NULL;
-        PROBLEM_ADD_ROW(list, replicated ? PROBLEM_VM_LOST_WITH_REPLICA : PROBLEM_VM_LOST,
-                        &t.subject, node->subject.name,
-                        replicated ? protection->replica_node : info->status.reason)
-            ->implied = true;
+        if (!replicated && node->successor != NULL)
+            PROBLEM_ADD(list, VM_LOST_ON_REPLACED, &t.subject, node->subject.name, node->successor)
+                ->implied = true;
+        else
+            PROBLEM_ADD_ROW(list, replicated ? PROBLEM_VM_LOST_WITH_REPLICA : PROBLEM_VM_LOST,
+                            &t.subject, node->subject.name,
+                            replicated ? protection->replica_node : info->status.reason)
+                ->implied = true;
     } else {
         evaluate_state(&t);
         evaluate_restart(&t);

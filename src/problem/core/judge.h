@@ -138,6 +138,7 @@ struct problem_node {
     bool silent_since_cut;     /* it is among problem_power.unheard */
     bool missing_vm_untrusted; /* the machine that reports it is rented or has no `operate` */
     const char *namesake_node; /* the node that has another VM with that name, or NULL */
+    const char *successor;     /* the member that has replaced it, or NULL */
     const char *first_orphan;
     uint32_t orphans; /* its VMs that can start from a replica now */
 
@@ -180,12 +181,15 @@ struct problem_vm_name {
     char name[PPN_NAME_MAX + 1];
     const char *node;
     uint8_t mac[PPN_MAC_SIZE]; /* on the LAN; all zeros if there is none */
+    char group[PPN_NAME_MAX + 1]; /* "" for the default group, or if it has no network */
 };
 
-/* Both functions sort `vms`. */
+/* These functions sort `vms`. */
 void problem_evaluate_vm_names(struct problem_list *list, struct problem_vm_name *vms,
                                uint32_t count);
 void problem_evaluate_macs(struct problem_list *list, struct problem_vm_name *vms, uint32_t count);
+void problem_evaluate_groups(struct problem_list *list, struct problem_vm_name *vms,
+                             uint32_t count);
 
 /* A published port or domain that does not respond. */
 struct problem_port {

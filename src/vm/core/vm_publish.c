@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: ISC
+#include "vm/core/vm_publish.h"
+
 #include <string.h>
 
 #include "vm/core/vm_internal.h"
 
 /* The published ports of a VM. They stay in its record while it is off or in the trash. */
 
-/* Whether both have the same port on the same node or on the LAN. A new LAN address replaces the
- * old one. */
-static bool replaces(const struct ppn_publication *known, const struct ppn_publication *publication)
+bool vm_publication_replaces(const struct ppn_publication *known,
+                             const struct ppn_publication *publication)
 {
     return known->port == publication->port && known->udp == publication->udp &&
            ppn_node_id_equal(&known->node, &publication->node) &&
@@ -20,7 +21,7 @@ enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication
     if (record->removing || record->status.state == PPN_VM_TRASHED)
         return PPN_ERROR_CONFLICT;
     while (at < record->config.publication_count &&
-           !replaces(&record->config.publications[at], publication))
+           !vm_publication_replaces(&record->config.publications[at], publication))
         at++;
     if (at == PPN_PUBLICATIONS_OF_VM_MAX)
         return PPN_ERROR_FULL;

@@ -764,18 +764,48 @@ Test(evaluate, a_vm_without_its_addresses_gets_a_step_that_frees_them)
 
 Test(evaluate, the_newer_of_two_vms_with_one_mac_is_reported)
 {
-    struct problem_vm_name vms[] = {{{{5}}, "new", "a", {2, 1}},   {{{2}}, "off", "a", {0}},
-                                    {{{3}}, "off2", "b", {0}},     {{{1}}, "old", "b", {2, 1}},
-                                    {{{4}}, "moves", "a", {2, 2}}, {{{4}}, "moves", "b", {2, 2}}};
+    struct problem_vm_name vms[] = {
+        {{{5}}, "new", "a", {2, 1}, ""},   {{{2}}, "off", "a", {0}, ""},
+        {{{3}}, "off2", "b", {0}, ""},     {{{1}}, "old", "b", {2, 1}, ""},
+        {{{4}}, "moves", "a", {2, 2}, ""}, {{{4}}, "moves", "b", {2, 2}, ""}};
     problem_evaluate_macs(&list, vms, 6);
     cr_expect_eq(list.count, 1);
     cr_expect_str_eq(RAISED("duplicate-mac")->subject.name, "new");
 }
 
+Test(evaluate, a_clone_in_the_group_of_an_isolated_vm_is_reported)
+{
+#define SHOP "09000000-0000-0000-0000-000000000000"
+#define WIKI "04000000-0000-0000-0000-000000000000"
+    struct problem_vm_name vms[] = {
+        {{{1}}, "clone", "a", {}, SHOP}, {{{2}}, "web", "a", {}, "sales"},
+        {{{3}}, "db", "a", {}, "sales"}, {{{4}}, "moves", "a", {}, WIKI},
+        {{{4}}, "moves", "b", {}, WIKI}, {{{9}}, "shop", "b", {}, SHOP}};
+    problem_evaluate_groups(&list, vms, 6);
+    cr_expect_eq(list.count, 1);
+    cr_expect_str_eq(RAISED("isolation-shared")->subject.name, "clone");
+    cr_expect_str_eq(problem_value(RAISED("isolation-shared"), "other_vm"), "shop");
+}
+
+Test(evaluate, a_replaced_machine_is_to_be_revoked_and_not_switched_on)
+{
+    WITH(node.successor = "cellar");
+    cr_expect_eq(RAISED("node-replaced")->advice.next.action, PPN_ACTION_DRAIN);
+    WITH(node.liveness = PROBLEM_DOWN, node.orphans = 1, node.first_orphan = "web");
+    cr_expect_eq(RAISED("node-replaced")->advice.next.action, PPN_ACTION_TAKEOVER);
+    WITH(node.orphans = 0, protection->replica_state = PPN_REPLICA_FIRST);
+    cr_expect_eq(RAISED("node-replaced")->advice.next.action, PPN_ACTION_REVOKE);
+    for (uint32_t i = 0; i < list.count; i++)
+        cr_expect(list.items[i].advice.next.action != PPN_ACTION_SWITCH_ON &&
+                  list.items[i].advice.other.action != PPN_ACTION_SWITCH_ON);
+    cr_expect(alert(ALERT_SILENT, false) == ALERT_BAD && strstr(condition.text, "ppn revoke attic"),
+              "%s", condition.text);
+}
+
 Test(evaluate, names_and_ports)
 {
     struct problem_vm_name vms[] = {
-        {{{1}}, "web", "a", {0}}, {{{2}}, "db", "a", {0}}, {{{3}}, "web", "b", {0}}};
+        {{{1}}, "web", "a", {0}, ""}, {{{2}}, "db", "a", {0}, ""}, {{{3}}, "web", "b", {0}, ""}};
     struct problem_port port = {{.name = "web"}, "nobody", "", 8080, 80, .lan_only = true};
     problem_evaluate_vm_names(&list, vms, 3);
     cr_expect(list.count == 1 && RAISED("vm-name")->row == PROBLEM_VM_NAME);

@@ -11,6 +11,7 @@ export class ApiError extends Error implements Failure {
   readonly status: number;
   readonly next?: Step;
   readonly other?: Step;
+  readonly cause_code?: string;
 
   /** `status` is 0 if there was no response, or if the error arrived inside a stream. */
   constructor(code: string, message: string, status = 0, advice: Advice = {}) {
@@ -19,6 +20,7 @@ export class ApiError extends Error implements Failure {
     this.status = status;
     this.next = advice.next;
     this.other = advice.other;
+    this.cause_code = advice.cause_code;
   }
 }
 

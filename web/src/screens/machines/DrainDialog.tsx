@@ -5,7 +5,7 @@ import { capital } from "../../lib/format.ts";
 import { useLoad } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
 import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../../ui/index.ts";
-import { DataAtRisk } from "./DataAtRisk.tsx";
+import { DataAtRisk, isPending, useWhatIf } from "./DataAtRisk.tsx";
 
 export interface PlannedMove {
   vm: Vm;
@@ -39,6 +39,7 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
       signal,
     ),
   );
+  const whatIf = useWhatIf(node);
   const ids = (chosen: (move: PlannedMove) => unknown) => (data ?? []).filter(chosen).map(({ vm }) => vm.id);
   const drain = async () => {
     // Allow only the consequences that the plan has shown to the user.
@@ -50,9 +51,17 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
     toast(`${node} is now empty and is not accepting new VMs.`);
   };
   return (
-    <FormDialog title={`Move all VMs off ${node}`} action="Move VMs" disabled={data === undefined} onSubmit={drain} onClose={onClose}>
-      <p class="muted">The VMs are moved one at a time. Afterwards, {node} does not accept new VMs until you uncordon it.</p>
-      <DataAtRisk node={node} />
+    <FormDialog
+      title={`Move all VMs off ${node}`}
+      action="Move VMs"
+      disabled={data === undefined || isPending(whatIf)}
+      onSubmit={drain}
+      onClose={onClose}
+    >
+      <p class="muted">
+        The VMs are moved one at a time. Afterwards, {node} does not accept new VMs until you uncordon it. A VM that moves may leave its old
+        disk there as its replica.
+      </p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Planning the moves" />}
       {data && (
@@ -69,6 +78,7 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
           ))}
         </ul>
       )}
+      {data && <DataAtRisk whatIf={whatIf} moving={ids(({ plan }) => plan)} />}
       <TaskProgress task={task} />
     </FormDialog>
   );

@@ -7,6 +7,7 @@ import { isDown } from "../../lib/states.ts";
 import { useAction } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
 import { Button, Checkbox, Choices, Copy, Dialog, ErrorNote, FormDialog, Loading, Note, Select, toast } from "../../ui/index.ts";
+import { DataAtRisk, isPending, useWhatIf } from "./DataAtRisk.tsx";
 import { RELAY_HINT, RELAY_PORTS } from "./paths.ts";
 import { StickForm } from "./StickForm.tsx";
 import "./machines.css";
@@ -38,13 +39,22 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
   const [whose, setWhose] = useState<Whose>("own");
   const [relay, setRelay] = useState(false);
   const [replaces, setReplaces] = useState("");
+  const whatIf = useWhatIf(replaces);
   const admit = async () => {
     // Use the ID, because another machine may ask to join under the same name.
-    await request("POST", path`/v1/joins/${join.id}/admit`, { ...rightsOf(whose), ...(relay && { relay }), ...(replaces && { replaces }) });
-    toast(`${join.name} has been admitted.`);
+    const terms = { ...rightsOf(whose), ...(relay && { relay }), ...(replaces && { replaces }) };
+    const { replaced } = await request<Answer<"join_admit">>("POST", path`/v1/joins/${join.id}/admit`, terms);
+    const old = replaced?.revoked ? `, and ${replaced.name} has been revoked` : `, but ${replaced?.name ?? ""} still has to be revoked`;
+    toast(`${join.name} has been admitted${replaced ? old : ""}.`);
   };
   return (
-    <FormDialog title={`Admit ${join.name}?`} action="The words match: admit" onSubmit={admit} onClose={onClose}>
+    <FormDialog
+      title={`Admit ${join.name}?`}
+      action="The words match: admit"
+      disabled={replaces !== "" && isPending(whatIf)}
+      onSubmit={admit}
+      onClose={onClose}
+    >
       <p>
         The new machine shows six words on its screen (PPN OS) or in the output of <code>sudo ppn status</code> (Debian). Check that they
         match these:
@@ -58,9 +68,10 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
           value={replaces}
           onChange={setReplaces}
           options={[["", "No"], ...down.map((machine) => [machine.id, `Yes, ${machine.name}`] as const)]}
-          hint={replaces && "The old machine can never rejoin. Fail over its VMs first."}
+          hint={replaces && "The old machine is revoked, and can never rejoin. Fail over its VMs first."}
         />
       )}
+      {replaces && <DataAtRisk whatIf={whatIf} />}
     </FormDialog>
   );
 }

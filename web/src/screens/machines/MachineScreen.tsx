@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { path, request } from "../../api/client.ts";
 import type { Advice, Answer, Effect, Machine, Updates } from "../../api/schema.ts";
 import { bytes, capital, count, dateTime, sentenceStart } from "../../lib/format.ts";
+import { problemsOf } from "../../lib/older.ts";
 import { href } from "../../lib/route.ts";
 import { save } from "../../lib/save.ts";
 import { isDown, isRented, machineState, runsVms } from "../../lib/states.ts";
@@ -16,6 +17,7 @@ import { isSealed, sealState } from "../shared/sealing.ts";
 import { VmTable } from "../vms/VmList.tsx";
 import { AddressDialog } from "./AddressDialog.tsx";
 import { ChecksDialog } from "./ChecksDialog.tsx";
+import { OnlyThere } from "./DataAtRisk.tsx";
 import { DiskSpace } from "./DiskSpace.tsx";
 import { DrainDialog } from "./DrainDialog.tsx";
 import { JournalDialog } from "./JournalDialog.tsx";
@@ -63,14 +65,15 @@ function Fate({ effect, warns }: { effect: Advice & Pick<Effect, "text" | "plain
 
 function IfItDies({ machine }: { machine: Machine }) {
   const { seen } = usePool();
-  const { data, error } = useGet<Answer<"what_if_node">>(path`/v1/what-if/${machine.id}`, [
+  const { data, error, reload } = useGet<Answer<"what_if_node">>(path`/v1/what-if/${machine.id}`, [
     seen["what-if"],
     machine.vm_count,
     useTick(30_000),
   ]);
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
+  const safe = data?.only_there?.some(({ kind }) => !["changes", "replica"].includes(kind)) ? "VMs are safe" : "Safe to lose";
   const badge = data && !data.unknown && !isDown(machine) && (
-    <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "Safe to lose" : "Not safe to lose"} />
+    <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? safe : "Not safe to lose"} />
   );
   return (
     <Card title={isDown(machine) ? "If this machine stays down" : "If this machine fails"} actions={badge}>
@@ -81,7 +84,7 @@ function IfItDies({ machine }: { machine: Machine }) {
           This may be incomplete: <Prose text={data.unknown} />.
         </Note>
       )}
-      {data && shown.length === 0 && <p class="muted">Nothing depends on this machine.</p>}
+      {data && shown.length === 0 && !data.only_there?.length && <p class="muted">Nothing depends on this machine.</p>}
       {shown.length > 0 && (
         <ul class="rows fates">
           {shown.map((effect) => (
@@ -90,6 +93,7 @@ function IfItDies({ machine }: { machine: Machine }) {
         </ul>
       )}
       {rest}
+      {data && <OnlyThere whatIf={data} onChange={reload} />}
       {data?.power_cut && (
         <ul class="rows fates">
           <Fate effect={data.power_cut} warns />
@@ -212,7 +216,8 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const { id, name, cordoned } = machine;
   const up = !isDown(machine);
   // Waking the machine loses no data, so it is offered before a failover.
-  const wakes = !up && !isRented(machine) && machine.features?.includes("wake");
+  const replaced = problemsOf(usePool().status).some(({ code, subject }) => code === "node-replaced" && subject.id === id);
+  const wakes = !up && !replaced && !isRented(machine) && machine.features?.includes("wake");
   const cordon = async () => {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
     toast(cordoned ? `${name} is accepting new VMs again.` : `${name} no longer accepts new VMs. Its existing VMs keep running.`);

@@ -5,7 +5,7 @@ import { go } from "../../lib/route.ts";
 import { isDown } from "../../lib/states.ts";
 import { usePool } from "../../store/live.ts";
 import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui/index.ts";
-import { DataAtRisk } from "./DataAtRisk.tsx";
+import { DataAtRisk, isPending, useWhatIf } from "./DataAtRisk.tsx";
 
 export function RevokeDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const pool = usePool();
@@ -13,7 +13,11 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
   const [vms, setVms] = useState<"stop" | "keep">("stop");
   const [keepPorts, setKeepPorts] = useState(false);
   const machine = pool.machines.find((other) => other.name === node);
-  const own = list(pool.vms.filter((vm) => vm.node === node).map((vm) => vm.name));
+  const own = list(
+    pool.vms.filter((vm) => vm.node === node).map((vm) => vm.name),
+    Infinity,
+  );
+  const whatIf = useWhatIf(node);
   const up = machine !== undefined && !isDown(machine);
   const revoke = async () => {
     await command("revoke", { node: machine?.fingerprint ?? node, vms: up ? vms : "keep", ports: keepPorts ? "keep" : "close", yes: true });
@@ -21,7 +25,14 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
     go("machines");
   };
   return (
-    <FormDialog title={`Revoke ${node}?`} action="Revoke" danger disabled={typed !== node} onSubmit={revoke} onClose={onClose}>
+    <FormDialog
+      title={`Revoke ${node}?`}
+      action="Revoke"
+      danger
+      disabled={typed !== node || isPending(whatIf)}
+      onSubmit={revoke}
+      onClose={onClose}
+    >
       <p>
         Revoke a machine that has been sold or stolen, or has failed permanently. All other machines disconnect from it, and it can never
         rejoin with the same identity.
@@ -34,7 +45,7 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
             : "Replicas are kept, so you can still fail over afterwards."}
         </Note>
       )}
-      <DataAtRisk node={node} />
+      <DataAtRisk whatIf={whatIf} />
       {own && up && (
         <Select
           label="VMs on this machine"

@@ -6,7 +6,7 @@ import { Button, Card } from "../../ui/index.ts";
 import { ProblemRow } from "./ProblemRow.tsx";
 import { byUrgency, firstRows, keyOf } from "./rows.ts";
 
-function Problems({ problems, leftOut = 0, withReason }: { problems: Problem[]; leftOut?: number; withReason?: boolean }) {
+export function Problems({ problems, leftOut = 0, withReason }: { problems: Problem[]; leftOut?: number; withReason?: boolean }) {
   const [showAll, setShowAll] = useState(false);
   if (problems.length === 0) return null;
 

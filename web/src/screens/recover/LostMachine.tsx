@@ -1,12 +1,15 @@
 import type { Vm } from "../../api/schema.ts";
 import { count, dateTime } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
+import { problemsOf } from "../../lib/older.ts";
 import { href } from "../../lib/route.ts";
 import { hasReplica } from "../../lib/states.ts";
 import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Card, Empty, LinkButton, Page } from "../../ui/index.ts";
 import { StepButton } from "../../ui/Advice.tsx";
+import { Problems } from "../problems/ProblemList.tsx";
+import { unlistedVms } from "./retired.ts";
 
 function remains(vm: Vm): string {
   if (hasReplica(vm)) return `Its replica is on ${vm.copy_node ?? ""}${vm.replica_down ? ", which is also down" : ""}.`;
@@ -15,6 +18,7 @@ function remains(vm: Vm): string {
 
 function Down({ node, vms }: { node: string; vms: Vm[] }) {
   const { operate } = useMay();
+  const replaced = problemsOf(usePool().status).some(({ code, subject }) => code === "node-replaced" && subject.name === node);
   const ready = vms.filter((vm) => hasReplica(vm) && !vm.replica_down).length;
   const text = `Start ${count(ready, "VM")} on other machines`;
 
@@ -23,7 +27,9 @@ function Down({ node, vms }: { node: string; vms: Vm[] }) {
       <p>
         {vms.length === 0
           ? "It has no VMs that need to be recovered."
-          : "First check its power and network cables. If the machine starts again, its VMs return with all their data."}
+          : replaced
+            ? "It has been replaced. Recover its VMs, and then revoke it."
+            : "First check its power and network cables. If the machine starts again, its VMs return with all their data."}
       </p>
       {operate && ready > 0 && (
         <div>
@@ -50,9 +56,10 @@ function Down({ node, vms }: { node: string; vms: Vm[] }) {
 }
 
 export function LostMachine() {
-  const { machines, vms } = usePool();
+  const pool = usePool();
+  const { machines, vms } = pool;
+  const unlisted = unlistedVms(pool);
   const lost = vms.filter(({ state }) => state === "lost");
-  // A machine that has been revoked is no longer listed, but its VMs still are.
   const down = [...new Set([...lost.map(({ node }) => node), ...machines.filter(({ state }) => state === "dead").map(({ name }) => name)])];
 
   return (
@@ -61,7 +68,8 @@ export function LostMachine() {
         {down.map((node) => (
           <Down key={node} node={node} vms={lost.filter((vm) => vm.node === node)} />
         ))}
-        {down.length === 0 && (
+        <Problems problems={unlisted} withReason />
+        {down.length + unlisted.length === 0 && (
           <Card>
             <Empty icon="machine" title="No machine is down">
               A machine that has just failed appears here as soon as PPN is sure that it has stopped responding.

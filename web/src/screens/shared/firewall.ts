@@ -23,8 +23,18 @@ export function firewallChanges(before: Firewall, typed: TypedFirewall): Firewal
 export const isRestricted = ({ noInternet, rules }: TypedFirewall): boolean => noInternet || rules.trim() !== "";
 
 type Reach = Pick<Vm, "id" | "group" | "lan_mac" | "lan_state" | "lan_vlan" | "no_internet" | "outbound">;
+type Member = Pick<Vm, "id" | "name" | "group" | "ipv6">;
 
-const isAlone = (vm: Reach) => vm.group === vm.id;
+/** A group that is named after a VM's ID is meant to isolate that VM, but clones from older releases may share it. */
+const isolates = (group = "") => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(group);
+const companions = (vm: Reach, all: readonly Member[]) => all.filter(({ id, group, ipv6 }) => id !== vm.id && group === vm.group && ipv6);
+const isAlone = (vm: Reach, all: readonly Member[]) => (vm.group === vm.id || isolates(vm.group)) && companions(vm, all).length === 0;
+
+export function groupText(vm: Reach, all: readonly Member[]): string | undefined {
+  if (!isolates(vm.group)) return vm.group;
+  return isAlone(vm, all) ? "Isolated from other VMs" : `Shared with ${list(companions(vm, all).map(({ name }) => name))}`;
+}
+
 const isOnLan = (vm: Reach) => Boolean(vm.lan_mac) && vm.lan_state !== "disconnected";
 
 function ruleText(rule: string): string {
@@ -34,12 +44,12 @@ function ruleText(rule: string): string {
 
 const list = (items: (string | false)[]) => new Intl.ListFormat("en-GB").format(items.filter((item): item is string => item !== false));
 
-export function reachesText(vm: Reach, rented: boolean): string {
+export function reachesText(vm: Reach, rented: boolean, all: readonly Member[] = []): string {
   const rules = (vm.outbound ?? []).map(ruleText);
   const open = list([
     !vm.no_internet && "the internet",
     isOnLan(vm) && (vm.lan_vlan ? `everything on VLAN ${vm.lan_vlan}` : "the whole office network"),
-    !rented && !isAlone(vm) && "the VMs in its group",
+    !rented && !isAlone(vm, all) && "the VMs in its group",
     ...rules,
   ]);
   const closed = [vm.no_internet && "the internet", !isOnLan(vm) && `${rules.length > 0 ? "the rest of " : ""}the office network`].filter(
@@ -50,11 +60,11 @@ export function reachesText(vm: Reach, rented: boolean): string {
   return `It can reach ${open}${closed.length > 0 ? `, but not ${closed.join(" or ")}` : ""}.`;
 }
 
-export function reachedByText(vm: Reach, rented: boolean): string {
+export function reachedByText(vm: Reach, rented: boolean, all: readonly Member[] = []): string {
   const who = list([
     "Your machines",
     !rented && "devices that have access",
-    !rented && !isAlone(vm) && "the VMs in its group",
+    !rented && !isAlone(vm, all) && "the VMs in its group",
     isOnLan(vm) && `everyone on ${vm.lan_vlan ? `VLAN ${vm.lan_vlan}` : "the office network"}`,
   ]);
   const routed = isOnLan(vm) && vm.lan_vlan ? ", unless your router lets them into that VLAN" : "";

@@ -1,4 +1,5 @@
-import { path, request } from "../../api/client.ts";
+import { useState } from "preact/hooks";
+import { path, request, toError } from "../../api/client.ts";
 import type { Answer, Port, Vm } from "../../api/schema.ts";
 import { type Loaded, useGet, useTick } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
@@ -16,23 +17,45 @@ const KINDS = [
   { value: "domain", title: "A domain", text: "For a website with HTTPS" },
 ];
 
-function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
-  const { form, set, bind } = useForm({ kind: "port", port: "8080", inside: "80", protocol: "tcp", domain: "", node: "" });
+function freePort(ports: Port[]): string {
+  let free = 8080;
+  while (ports.some(({ port }) => port === free)) free++;
+  return String(free);
+}
+
+function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onDone: () => void }) {
+  const { form, set, bind } = useForm({ kind: "port", port: freePort(ports), inside: "80", protocol: "tcp", domain: "", node: "" });
   const { machines } = usePool();
   const isPort = form.kind === "port";
+  // The daemon refuses to redirect a port. Submitting the same values again confirms it.
+  const [refused, setRefused] = useState<typeof form>();
+  const replace = refused === form;
   const publish = async () => {
     const domain = form.domain
       .trim()
       .toLowerCase()
       .replace(/^https?:\/\/|\/$/g, "");
     const what = isPort ? { port: Number(form.port), vm_port: Number(form.inside), protocol: form.protocol } : { domain };
-    await request("POST", path`/v1/vms/${vm.id}/ports`, { ...what, node: form.node || undefined });
+    try {
+      await request("POST", path`/v1/vms/${vm.id}/ports`, { ...what, node: form.node || undefined, ...(replace && { replace }) });
+    } catch (thrown) {
+      if (toError(thrown).cause_code !== "port-published") throw thrown;
+      setRefused(form);
+      return "stay";
+    }
     onDone();
+    return undefined;
   };
   const number = { type: "number", min: 1, max: 65535, required: true } as const;
   const who = !isPort ? "Anyone on the internet" : form.node ? `Anyone who can reach ${form.node}` : "Anyone on your office network";
   return (
-    <FormDialog title={`Publish ${vm.name}`} action="Publish" onClose={onClose} onSubmit={publish}>
+    <FormDialog
+      title={`Publish ${vm.name}`}
+      action={replace ? "Replace the port" : "Publish"}
+      danger={replace}
+      onClose={onClose}
+      onSubmit={publish}
+    >
       <Choices label="What to publish" value={form.kind} options={KINDS} onChange={set("kind")} />
       {isPort ? (
         <div class="fields">
@@ -60,6 +83,12 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
       <Note tone="warn">
         {who} will be able to connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} on {vm.name}.
       </Note>
+      {replace && (
+        <Note tone="warn">
+          Port {form.port} already leads to another port of {vm.name}. If you replace it, that service is no longer reachable there. To keep
+          both, choose another external port.
+        </Note>
+      )}
     </FormDialog>
   );
 }
@@ -186,7 +215,7 @@ export function Address({ vm }: { vm: Vm }) {
   const { operate } = useMay();
   if (!vm.ipv4 && !vm.ipv6) return null;
   const publish = (
-    <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>
+    <Opens small icon="globe" dialog={(close) => <Publish vm={vm} ports={ports} onDone={reload} onClose={close} />}>
       Publish
     </Opens>
   );

@@ -145,7 +145,8 @@ export function Clone({ vm, onClose }: VmDialog) {
 
 export function Options({ vm, onClose }: VmDialog) {
   const { form, set, bind } = useForm({
-    group: vm.group ?? "",
+    group: vm.group === vm.id ? "" : (vm.group ?? ""),
+    alone: vm.group === vm.id,
     restart: vm.restart !== "never",
     private: vm.private === true,
     stay: Boolean(vm.required_node),
@@ -156,7 +157,7 @@ export function Options({ vm, onClose }: VmDialog) {
   const node = vm.required_node || vm.node;
   const save = () =>
     change(vm, {
-      group: form.group.trim(),
+      group: form.alone ? vm.id : form.group.trim(),
       restart: form.restart ? "always" : "never",
       private: form.private,
       ...thin.change,
@@ -165,12 +166,15 @@ export function Options({ vm, onClose }: VmDialog) {
     });
   return (
     <FormDialog title={`Options for ${vm.name}`} action="Save" onClose={onClose} onSubmit={save}>
-      <TextField
-        label="Group"
-        placeholder="default"
-        hint="A VM can only reach other VMs in the same group. Changing the group also drops open connections."
-        {...bind("group")}
-      />
+      <Checkbox label="Isolate it from other VMs" checked={form.alone} onChange={set("alone")} />
+      {!form.alone && (
+        <TextField
+          label="Group"
+          placeholder="default"
+          hint="A VM can only reach other VMs in the same group. Changing the group also drops open connections."
+          {...bind("group")}
+        />
+      )}
       <TuningFields value={tuning} onInput={setTuning} />
       {thin.field}
       <Checkbox label="Restart after a crash or power cut" checked={form.restart} onChange={set("restart")} />

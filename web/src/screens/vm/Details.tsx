@@ -5,6 +5,7 @@ import { href } from "../../lib/route.ts";
 import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Button, Card, Checkbox, ErrorNote, Facts, FormDialog, Note, Select } from "../../ui/index.ts";
+import { groupText } from "../shared/firewall.ts";
 import { isIso, useImages } from "../shared/images.ts";
 import { namedImages } from "../shared/names.ts";
 import { Opens } from "../shared/Opens.tsx";
@@ -109,6 +110,7 @@ const placementRules = (vm: Vm) => [
 export function Details({ vm }: { vm: Vm }) {
   const { operate } = useMay();
   const may = operate && !isOutOfReach(vm);
+  const { vms } = usePool();
   const secondDrive = hasOwnDrives(vm) || Boolean(vm.iso2);
   return (
     <Card title="Configuration">
@@ -140,7 +142,7 @@ export function Details({ vm }: { vm: Vm }) {
           ["Devices", vm.windows && vm.virtio && <WindowsDevices vm={vm} may={may} />],
           ["CD drive", <Cd vm={vm} drive="iso" may={may} />],
           ["Second drive", secondDrive && <Cd vm={vm} drive="iso2" may={may} />],
-          ["Group", vm.group === vm.id ? "Isolated from other VMs" : vm.group],
+          ["Group", groupText(vm, vms)],
           ["Tags", (may || Boolean(vm.tags?.length)) && <Tags vm={vm} may={may} />],
           [
             "Required labels",

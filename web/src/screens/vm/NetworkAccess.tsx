@@ -39,7 +39,8 @@ function ChangeAccess({ vm, onClose }: VmDialog) {
 }
 
 export function NetworkAccess({ vm, may }: { vm: Vm; may: boolean }) {
-  const machine = usePool().machines.find(({ id }) => id === vm.node_id);
+  const { machines, vms } = usePool();
+  const machine = machines.find(({ id }) => id === vm.node_id);
   const rented = machine !== undefined && isRented(machine);
   const obstacle = machine && vm.lan_vlan ? vlanObstacle(machine, vm.lan_vlan) : undefined;
   const connected = obstacle ? { ...vm, lan_mac: undefined } : vm;
@@ -49,7 +50,7 @@ export function NetworkAccess({ vm, may }: { vm: Vm; may: boolean }) {
     <div class="stack">
       <div class="row">
         <span>
-          {reachesText(connected, rented)} {reachedByText(connected, rented)}
+          {reachesText(connected, rented, vms)} {reachedByText(connected, rented, vms)}
         </span>
         {may && !vm.lan && !rented && (
           <Opens

@@ -9,6 +9,7 @@ import { usePool } from "../../store/live.ts";
 import { findVm, vmKey } from "../../store/pool.ts";
 import { useMay } from "../../store/session.ts";
 import { Badge, DayGraphs, Empty, LinkButton, Note, Page, Tabs } from "../../ui/index.ts";
+import { unlistedVms } from "../recover/retired.ts";
 import { Alarms } from "../app/Alarms.tsx";
 import { Overview, Unflushed } from "../app/Overview.tsx";
 import { AppProblems } from "../app/Parts.tsx";
@@ -182,8 +183,10 @@ function VmPage({ vm, vmKey: key, section }: Pick<TabProps, "vm" | "vmKey" | "se
 
 export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
   const vm = useVm(key, rest);
+  const recoverable = unlistedVms(usePool()).length > 0;
   if (vm) return <VmPage key={vm.id} vm={vm} vmKey={key} section={rest[0]} />;
 
+  const recover = <LinkButton href={href("recover", "machine")}>Recover a machine’s VMs</LinkButton>;
   const trash = (
     <LinkButton icon="trash" href={href("settings", "trash")}>
       Look in the trash
@@ -191,8 +194,17 @@ export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
   );
   return (
     <Page title={key} back={BACK}>
-      <Empty icon="search" title="VM not found" actions={trash}>
-        It may have been renamed or removed.
+      <Empty
+        icon="search"
+        title="VM not found"
+        actions={
+          <>
+            {recoverable && recover}
+            {trash}
+          </>
+        }
+      >
+        It may have been renamed or removed{recoverable && ", or its machine may have been revoked or replaced"}.
       </Empty>
     </Page>
   );

@@ -34,12 +34,31 @@ export const MACHINES: Texts = {
       { when: { other: "list-backups" }, other: "If the machine is dead, restore its VMs from their backups." },
     ],
   },
+  "node-replaced": {
+    title: "{name} was replaced, but is still trusted",
+    says: "Revoke it, because whoever has the machine can still use your pool.",
+    more: "[It was replaced by {successor}.]",
+    button: "next",
+    cases: [
+      {
+        when: { next: "takeover" },
+        says: "Fail over its VMs and then revoke it, because whoever has the machine can still use your pool.",
+        other: "After the failover, revoke the machine.",
+      },
+      {
+        when: { next: "drain" },
+        says: "Move its VMs and then revoke it, because whoever has the machine can still use your pool.",
+        other: "After the VMs have moved, revoke the machine.",
+      },
+    ],
+  },
   "node-not-alive": {
     title: "{name} is offline",
     says: `${RECONNECT}.`,
     other: "If it is on and connected, restart PPN on it.",
     cases: [
       { when: { other: "takeover" }, other: IF_DEAD },
+      { when: { has: "successor" }, says: "It was replaced by {successor}.", next: "After you have recovered its VMs, revoke it." },
       {
         when: { is: ["state", "suspect"] },
         title: "{name} is not responding reliably",

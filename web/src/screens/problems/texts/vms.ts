@@ -47,6 +47,7 @@ export const VMS: Texts = {
         when: { next: "takeover" },
         says: "It runs again when {node} is back or, if that machine is dead, after a failover to its replica[ on {copy_node}].",
       },
+      { when: { has: "successor" }, says: "Restore it from a backup, because {node} was replaced by {successor}." },
     ],
   },
   "vm-guest": { title: "{name} has a problem", says: "Something went wrong inside the VM, and its console may show why." },
@@ -114,6 +115,11 @@ export const VMS: Texts = {
         other: "See what is using the space.",
       },
     ],
+  },
+  "isolation-shared": {
+    title: "{name} and {other_vm} are not isolated from each other",
+    says: "Isolate {name} or, if the two VMs need each other, put both into a named group.",
+    more: "They share a group that was meant to isolate one VM. Older versions of PPN created clones in this way.",
   },
   "duplicate-mac": {
     title: "{name} and {other_vm} have the same MAC address",

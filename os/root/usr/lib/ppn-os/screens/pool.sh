@@ -96,7 +96,7 @@ join_pool() {
     local seed name
     title "Join a pool"
     paragraph "The screen of each member shows its address. This machine then shows six words. If the web UI shows the" \
-        "same ones, admit it there. Ctrl-C goes back."
+        "same ones, admit it there, and say whether it replaces another machine. Ctrl-C goes back."
     echo
     is_owner_if_sealed || { pause && return; }
     ask "Address of a member:" && [ -n "$answer" ] && seed=$answer && ask_name || return
@@ -107,7 +107,8 @@ join_pool() {
 # another pool.
 take_identity() {
     title "Take a new identity"
-    paragraph "The VMs stay. This machine leaves its pool, and asks to be admitted again. Ctrl-C goes back."
+    paragraph "The VMs stay. This machine leaves its pool, and asks to be admitted again. When you admit it in" \
+        "the web UI, choose the machine that it replaces, so that its old identity is revoked. Ctrl-C goes back."
     echo
     ask "Address of a member:" && [ -n "$answer" ] || return
     if [[ ! -e $data/wrapped && ! -e $run/sealed ]] || is_owner; then
