@@ -35,7 +35,7 @@ struct node_target {
     uint64_t image_bytes, disk_bytes;
     uint64_t file_bytes;             /* the result of ppn_vm_image_bytes */
     uint8_t key_id[PPN_KEY_ID_SIZE]; /* zeros if the VM is not encrypted, or there was no ASK */
-    uint64_t owner_epoch; /* the VM's epoch when this target last reported to the owner */
+    uint64_t owner_epoch;     /* the VM's epoch when this target last reported to the owner */
     struct ppn_node_id owner; /* that owner; it changes without an epoch if a machine is replaced */
 
     void (*const *steps)(struct node_target *target);

@@ -120,7 +120,8 @@ static void print_preview(const struct cli *cli, FILE *out, const struct preview
         (void)fputs("There is no VM to move.\n", out);
     (void)cli_only_copies_print(cli, out, preview->what_if, preview->moving);
     if (!preview->reboots && json_array_size(preview->plans) > 0)
-        (void)fputs("A VM that moves may leave its old disk on this machine as its replica.\n", out);
+        (void)fputs("A VM that moves may leave its old disk on this machine as its replica.\n",
+                    out);
 }
 
 static int begin(struct cli *cli, const struct cli_task *task, const char *target,

@@ -180,7 +180,7 @@ struct problem_vm_name {
     struct ppn_request_id id;
     char name[PPN_NAME_MAX + 1];
     const char *node;
-    uint8_t mac[PPN_MAC_SIZE]; /* on the LAN; all zeros if there is none */
+    uint8_t mac[PPN_MAC_SIZE];    /* on the LAN; all zeros if there is none */
     char group[PPN_NAME_MAX + 1]; /* "" for the default group, or if it has no network */
 };
 

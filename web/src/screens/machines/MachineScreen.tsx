@@ -2,7 +2,6 @@ import { useState } from "preact/hooks";
 import { path, request } from "../../api/client.ts";
 import type { Advice, Answer, Effect, Machine, Updates } from "../../api/schema.ts";
 import { bytes, capital, count, dateTime, sentenceStart } from "../../lib/format.ts";
-import { problemsOf } from "../../lib/older.ts";
 import { href } from "../../lib/route.ts";
 import { save } from "../../lib/save.ts";
 import { isDown, isRented, machineState, runsVms } from "../../lib/states.ts";
@@ -12,6 +11,7 @@ import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading, Note, Page, Prose, toast } from "../../ui/index.ts";
 import { ProblemsOf } from "../problems/ProblemList.tsx";
+import { isReplaced } from "../recover/retired.ts";
 import { Notes } from "../shared/Notes.tsx";
 import { isSealed, sealState } from "../shared/sealing.ts";
 import { VmTable } from "../vms/VmList.tsx";
@@ -216,8 +216,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const { id, name, cordoned } = machine;
   const up = !isDown(machine);
   // Waking the machine loses no data, so it is offered before a failover.
-  const replaced = problemsOf(usePool().status).some(({ code, subject }) => code === "node-replaced" && subject.id === id);
-  const wakes = !up && !replaced && !isRented(machine) && machine.features?.includes("wake");
+  const wakes = !isReplaced(usePool(), name) && !up && !isRented(machine) && machine.features?.includes("wake");
   const cordon = async () => {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
     toast(cordoned ? `${name} is accepting new VMs again.` : `${name} no longer accepts new VMs. Its existing VMs keep running.`);

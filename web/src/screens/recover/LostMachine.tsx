@@ -1,7 +1,6 @@
 import type { Vm } from "../../api/schema.ts";
 import { count, dateTime } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
-import { problemsOf } from "../../lib/older.ts";
 import { href } from "../../lib/route.ts";
 import { hasReplica } from "../../lib/states.ts";
 import { usePool } from "../../store/live.ts";
@@ -9,7 +8,7 @@ import { useMay } from "../../store/session.ts";
 import { Card, Empty, LinkButton, Page } from "../../ui/index.ts";
 import { StepButton } from "../../ui/Advice.tsx";
 import { Problems } from "../problems/ProblemList.tsx";
-import { unlistedVms } from "./retired.ts";
+import { isReplaced, unlistedVms } from "./retired.ts";
 
 function remains(vm: Vm): string {
   if (hasReplica(vm)) return `Its replica is on ${vm.copy_node ?? ""}${vm.replica_down ? ", which is also down" : ""}.`;
@@ -18,7 +17,7 @@ function remains(vm: Vm): string {
 
 function Down({ node, vms }: { node: string; vms: Vm[] }) {
   const { operate } = useMay();
-  const replaced = problemsOf(usePool().status).some(({ code, subject }) => code === "node-replaced" && subject.name === node);
+  const replaced = isReplaced(usePool(), node);
   const ready = vms.filter((vm) => hasReplica(vm) && !vm.replica_down).length;
   const text = `Start ${count(ready, "VM")} on other machines`;
 

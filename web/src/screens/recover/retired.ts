@@ -1,4 +1,4 @@
-// Finds the machines that have left the pool, but whose VMs can still be recovered. Pure.
+// What the problems say about machines that have been revoked or replaced. Pure.
 import type { Problem } from "../../api/schema.ts";
 import { problemsOf } from "../../lib/older.ts";
 import type { Pool } from "../../store/pool.ts";
@@ -12,3 +12,7 @@ export function unlistedVms({ status, machines }: Pick<Pool, "status" | "machine
       (code === "what-if" && values.cause_code === "orphans"),
   );
 }
+
+/** Whether this member has been replaced, so that nobody should switch it on. */
+export const isReplaced = ({ status }: Pick<Pool, "status">, node: string): boolean =>
+  problemsOf(status).some(({ code, subject }) => code === "node-replaced" && subject.name === node);
