@@ -69,8 +69,12 @@ static const char fetch_plain[] =
     UNLESS_IN_SETUP(LOGGED(APT "update && " UPGRADE " --download-only") UPGRADE
                     " --simulate | grep -q ^Inst || [ -e /run/reboot-required ] || exit 10");
 
-static const char install_app[] =
-    VM_COMMAND_AS_ROOT(LOGGED(RUNNER " update") "sync; [ ! -e /run/reboot-required ] || exit 11");
+/* Standard input is empty, or has a script that corrects the setup of an earlier recipe. */
+static const uint8_t encrypt_smb[] = {
+#embed "../../recipes/files/encrypt-smb"
+};
+static const char install_app[] = VM_COMMAND_AS_ROOT("fix=$(cat); " LOGGED(
+    "sh -c \"$fix\" && " RUNNER " update") "sync; [ ! -e /run/reboot-required ] || exit 11");
 
 /* A guest without a check script is rebooted, because only that shows that it still works. */
 static const char install_plain[] =
@@ -114,6 +118,8 @@ struct vm_command update_script(enum update_step step, const char *app)
         input = (struct ppn_slice){compose_update, sizeof(compose_update)};
     else if (step == UPDATE_FETCH && strcmp(app, "website") == 0)
         input = (struct ppn_slice){website_update, sizeof(website_update)};
+    else if (step == UPDATE_INSTALL && strcmp(app, "files") == 0)
+        input = (struct ppn_slice){encrypt_smb, sizeof(encrypt_smb)};
     return (struct vm_command){.line = scripts[step].lines[app[0] != '\0'],
                                .input = input,
                                .output_max = OUTPUT_MAX,
