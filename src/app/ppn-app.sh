@@ -785,8 +785,18 @@ need_same_project() { # FOLDER
     after=$(new_compose "$1" config 2>/dev/null | sed -n 's/^name: //p')
     [ -z "$before" ] || [ "$before" = "$after" ] || [ -z "$(compose ps --all --quiet)" ] ||
         die "The project is named $before in the VM, and as $after it would not find its volumes. Undo the change of its name." \
+            "If it is a different project, give it a VM of its own." \
             "Or, to begin with empty volumes, first run this in the VM: sudo compose down"
 }
+
+# Prints what ppn up needs to tell this VM's Compose project from the one in the folder (up_project.c).
+identify() { # FOLDER
+    read_line "$recipe/origin" && lines "origin $line"
+    command -v docker-compose >/dev/null || return 0
+    compose config 2>/dev/null | names_and_images old
+    new_compose "$1" config 2>/dev/null | names_and_images new
+}
+names_and_images() { sed -n "s/^name: /$1-name /p; s/^    image: /$1-image /p"; } # PREFIX
 
 # Where the engine is installed, it reads a Compose project before any file is replaced.
 validate() { # FOLDER
@@ -1014,7 +1024,7 @@ apply() { # FOLDER [--move]
 case ${1-}:$# in
 plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
-apply:[23] | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
+apply:[23] | identify:2 | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
 status:1 | action:[23] | restore:[12] | download:1 | grow:1) "$@" ;;
 data:1) text_of "$recipe/data-folder" && echo ;;
 fetch:1 | update:1) run_detached $program "$1" ;;

@@ -10,7 +10,8 @@
  * typed. After INVALID, the failure's text suggests a valid name. */
 enum ppn_error input_new_name(const char *text, struct ppn_failure *failure) PPN_CHECK;
 
-/* Keeps letters and digits, with one '-' for whatever is between them. The result may be empty. */
+/* Keeps Latin letters without their accents, and digits, with one '-' for whatever is between them.
+ * The result may be empty. */
 void input_suggest_name(const char *text, char name[static PPN_NAME_MAX + 1]);
 
 /* Normalises a reference to an existing VM or node: "web", "Web", "web.ppn" and "web.ppn." all give

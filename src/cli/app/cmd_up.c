@@ -11,6 +11,7 @@
 #include "base/step.h"
 #include "cli/app/app_client.h"
 #include "cli/app/up_guest.h"
+#include "cli/app/up_project.h"
 #include "cli/app/up_tar.h"
 #include "cli/app/up_vm.h"
 #include "cli/common/cli_advice.h"
@@ -31,6 +32,7 @@ struct up {
     json_t *values; /* the settings that the user gave */
     const char *domain, *env_path;
     bool list, yes;
+    bool named; /* the user gave the VM's name */
     json_t *vm; /* NULL while the VM does not exist */
     struct up_files files;
     json_t *changes;     /* descriptions for the user */
@@ -72,6 +74,76 @@ static int check_options(struct up *up)
 
 /* ---- finding the changes ---- */
 
+static bool is_running(const json_t *vm)
+{
+    const char *state = cli_text(vm, "state");
+    return strcmp(state, "running") == 0 || strcmp(state, "starting") == 0;
+}
+
+static bool has_project(const json_t *vm)
+{
+    return strcmp(cli_text(vm, "app"), UP_COMPOSE_RECIPE) == 0;
+}
+
+/* A project stays in the VM that an earlier release gave another name. A VM that is off cannot say
+ * which project it has, so it is chosen unless the project has a VM under its new name. */
+static int find_earlier_vm(struct up *up)
+{
+    const char *name = up->source.earlier_vm_name;
+    struct up_project_match match = {.same_project = !has_project(up->vm)};
+    if (up->named || !up->source.is_compose || strcmp(name, vm_name(up)) == 0)
+        return CLI_OK;
+    json_auto_t *vm = cli_vm_listed(up->cli, name);
+    if (!has_project(vm))
+        return CLI_OK;
+
+    int code = is_running(vm)
+                   ? up_project_compare(up->cli, vm, &up->source, &up->files, false, &match)
+                   : CLI_OK;
+    if (code == CLI_OK && (match.same_project || (match.same_file && !has_project(up->vm)))) {
+        run_request_set(&up->ask, "name", json_string(name));
+        json_decref(up->vm);
+        up->vm = json_incref(vm);
+    }
+    return code;
+}
+
+static int find_vm(struct up *up)
+{
+    up->named = vm_name(up)[0] != '\0';
+    if (!up->named)
+        run_request_set(&up->ask, "name", json_string(up->source.vm_name));
+    up->vm = vm_name(up)[0] != '\0' ? cli_vm_listed(up->cli, vm_name(up)) : NULL;
+
+    int code = find_earlier_vm(up);
+    if (code == CLI_OK && vm_name(up)[0] == '\0')
+        return cli_usage(up->cli, "the project's name has no Latin letters, so it cannot name a "
+                                  "VM; choose a name with --name");
+    return code;
+}
+
+static int check_same_project(struct up *up)
+{
+    struct up_project_match match;
+    if (!up->source.is_compose || !has_project(up->vm) || json_array_size(up->changes) == 0 ||
+        (up->yes && !up->ask.dry_run))
+        return CLI_OK;
+    int code = up_project_compare(up->cli, up->vm, &up->source, &up->files, up->named, &match);
+    if (code != CLI_OK || match.same_project)
+        return code;
+
+    if (!up->ask.dry_run)
+        return cli_confirm(up->cli, false,
+                           "%s has a different Compose project. To keep it, use --name to choose "
+                           "another name. Replace that project?",
+                           vm_name(up));
+    (void)fprintf(stderr,
+                  "%s has a different Compose project, which this one would replace. To keep both, "
+                  "choose another name.\n",
+                  vm_name(up));
+    return CLI_OK;
+}
+
 static int check_existing(struct up *up)
 {
     const char *app = cli_text(up->vm, "app"), *state = cli_text(up->vm, "state");
@@ -85,7 +157,7 @@ static int check_existing(struct up *up)
         if (code != CLI_OK)
             return code;
     }
-    if (strcmp(state, "running") == 0 || strcmp(state, "starting") == 0)
+    if (is_running(up->vm))
         return CLI_OK;
     (void)ppn_fail_with(&why, PPN_ERROR_CONFLICT, PPN_NEXT(START, vm_name(up)),
                         "%s is %s, and its recipe is on its disk. First run: {next}", vm_name(up),
@@ -132,14 +204,27 @@ static int ask_settings(struct up *up)
     return code;
 }
 
+/* A Compose project's files are needed to find its VM, and a recipe's VM to find its settings. */
+static int find_vm_and_files(struct up *up)
+{
+    bool files_first = up->source.is_compose;
+    int code =
+        files_first ? up_tar_prepare(&up->files, &up->source, up->values, up->domain) : CLI_OK;
+    if (code == CLI_OK)
+        code = find_vm(up);
+    if (code == CLI_OK && up->vm != NULL)
+        code = check_existing(up);
+    if (code != CLI_OK || files_first)
+        return code;
+
+    code = ask_settings(up);
+    return code == CLI_OK ? up_tar_prepare(&up->files, &up->source, up->values, up->domain) : code;
+}
+
 static int find_changes(struct up *up)
 {
     const struct app_recipe *recipe = &up->source.recipe;
-    int code = up->vm != NULL ? check_existing(up) : CLI_OK;
-    if (code == CLI_OK)
-        code = ask_settings(up);
-    if (code == CLI_OK)
-        code = up_tar_prepare(&up->files, &up->source, up->values, up->domain);
+    int code = find_vm_and_files(up);
     if (code != CLI_OK)
         return code;
     if (up->vm == NULL) {
@@ -147,6 +232,8 @@ static int find_changes(struct up *up)
     } else {
         up->fields = up_vm_fields(recipe, up->ask.body, up->vm, up->changes);
         code = up_guest_plan(up->cli, up->vm, &up->files, up->changes);
+        if (code == CLI_OK)
+            code = check_same_project(up);
     }
     /* For a disk that is being created or enlarged, only the size is known, not the free space. */
     int64_t disk = cli_number(up->vm == NULL ? up->ask.body : up->fields, "disk_bytes", 0);
@@ -303,9 +390,6 @@ static int bring_up(struct up *up, const char *typed)
         json_decref(cli_call(up->cli, API_GET, "/v1/status", NULL, NULL, &code));
     if (code != CLI_OK)
         return code;
-    if (vm_name(up)[0] == '\0')
-        run_request_set(&up->ask, "name", json_string(up->source.vm_name));
-    up->vm = cli_vm_listed(up->cli, vm_name(up));
     code = find_changes(up);
     if (code != CLI_OK)
         return code;
@@ -376,7 +460,8 @@ static const struct cli_option options[] = {
     {"--env-file FILE", "use FILE instead of the .env file next to the Compose file",
      .text = &up.env_path},
     {"--dry-run", "show what would change without changing anything", .flag = &up.ask.dry_run},
-    {"--yes", "continue even if a VM with this name exists and is not this app", .flag = &up.yes},
+    {"--yes", "continue even if the VM with this name is another app or Compose project",
+     .flag = &up.yes},
     {.include = run_request_options, .hidden = true},
     {0}};
 

@@ -25,6 +25,7 @@ enum { SSH_FAILED = 255, SIGNALLED = 128, REVERTED = 90 };
         "test -f $d/ppn-app; sh $d/ppn-app " arguments)
 
 static const char plan_line[] = WITH_TAR("/tmp", "compare $d");
+static const char identify_line[] = WITH_TAR("/tmp", "identify $d");
 /* The files are not unpacked in /tmp, which may be in memory. The runner removes any that an
  * earlier boot left behind. */
 static const char apply_line[] =
@@ -128,6 +129,22 @@ int up_guest_plan(struct cli *cli, const json_t *vm, struct up_files *files, jso
     return run(
         cli, vm, files,
         (struct cli_ssh_command){.line = plan_line, .on_line = collect_plan, .context = &plan});
+}
+
+int up_guest_identify(struct cli *cli, const json_t *vm, const struct up_files *files,
+                      json_t *lines)
+{
+    struct up_files texts = *files;
+    texts.wanted = calloc(files->lines + 1, sizeof(bool));
+    if (texts.wanted == NULL)
+        return cli_ssh_error(cli, "calloc");
+    texts.wanted[0] = true;
+
+    int code =
+        run(cli, vm, &texts,
+            (struct cli_ssh_command){.line = identify_line, .on_line = collect, .context = lines});
+    free(texts.wanted);
+    return code;
 }
 
 /* Each line stays on the screen, because the last ones explain a failure. */

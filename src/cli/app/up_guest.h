@@ -19,3 +19,7 @@ int up_guest_apply(struct cli *cli, const json_t *vm, const struct up_files *fil
 
 /* Appends objects with "user" and "password". */
 int up_guest_logins(struct cli *cli, const json_t *vm, json_t *logins);
+/* Appends the lines of the runner's "identify", which describe the guest's Compose project and the
+ * one in `files`. */
+int up_guest_identify(struct cli *cli, const json_t *vm, const struct up_files *files,
+                      json_t *lines);

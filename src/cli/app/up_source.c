@@ -279,22 +279,68 @@ static int read_overrides(struct up_source *source, const struct app_env *env)
     return code;
 }
 
-/* Compose itself uses the folder's name, but two downloads are often in the same folder. */
-static void name_vm(struct up_source *source)
+/* Compose itself uses the folder's name, but two downloads are often in the same folder. Returns ""
+ * if the file is in no folder. */
+static const char *name_of_file(const struct up_document *file, char stem[static NAME_MAX + 1])
+{
+    const char *slash = strrchr(file->path, '/');
+    if (file->folder[0] == '\0')
+        return "";
+    (void)ppn_text_copy(stem, NAME_MAX + 1, slash != NULL ? slash + 1 : file->path);
+    char *dot = strrchr(stem, '.');
+    *(dot != NULL ? dot : strchr(stem, '\0')) = '\0';
+    bool usual = strcmp(stem, "compose") == 0 || strcmp(stem, "docker-compose") == 0;
+    return usual ? strrchr(file->folder, '/') : stem;
+}
+
+/* Replaces each byte outside ASCII with '-'. Returns false if there is none. */
+static bool keep_only_ascii(char *text)
+{
+    bool replaced = false;
+    for (; *text != '\0'; text++) {
+        replaced |= (uint8_t)*text > INT8_MAX;
+        *text = (uint8_t)*text > INT8_MAX ? '-' : *text;
+    }
+    return replaced;
+}
+
+/* Digits that are left over from a name in another script say nothing about the project. */
+static void name_vm(struct up_source *source, const struct app_env *env)
+{
+    char stem[NAME_MAX + 1], text[PATH_MAX] = "", unset[APP_ENV_NAME_SHOWN] = "";
+    struct ppn_writer out = ppn_writer(text, sizeof(text) - 1);
+    const char *in_file = source->compose.name[0] != '\0'
+                              ? source->compose.name
+                              : name_of_file(source->compose_files, stem);
+    (void)app_env_expand(env, input_string("$COMPOSE_PROJECT_NAME"), &out, unset, NULL);
+    if (text[0] == '\0' || strcmp(text, UP_COMPOSE_RECIPE) == 0) /* its value if it is not set */
+        (void)ppn_text_copy(text, sizeof(text), in_file[0] != '\0' ? in_file : UP_COMPOSE_RECIPE);
+    input_suggest_name(text, source->vm_name);
+    if (keep_only_ascii(text) && strpbrk(source->vm_name, INPUT_LETTERS) == NULL)
+        source->vm_name[0] = '\0';
+
+    const char *const earlier[] = {source->compose.name, name_of_file(source->compose_files, stem),
+                                   UP_COMPOSE_RECIPE};
+    for (size_t i = 0; source->earlier_vm_name[0] == '\0'; i++) {
+        (void)ppn_text_copy(text, sizeof(text), earlier[i]);
+        (void)keep_only_ascii(text);
+        input_suggest_name(text, source->earlier_vm_name);
+    }
+}
+
+/* Links are not resolved, because a script may reach each new version through the same link. */
+static void find_origin(struct up_source *source)
 {
     const struct up_document *file = source->compose_files;
-    const char *slash = strrchr(file->path, '/');
-    char stem[PPN_NAME_MAX + 1], name[PPN_NAME_MAX + 1];
-    input_suggest_name(source->compose.name, name);
-    if (name[0] == '\0' && file->folder[0] != '\0') {
-        (void)ppn_text_copy(stem, sizeof(stem), slash != NULL ? slash + 1 : file->path);
-        char *dot = strrchr(stem, '.');
-        *(dot != NULL ? dot : strchr(stem, '\0')) = '\0';
-        bool usual = strcmp(stem, "compose") == 0 || strcmp(stem, "docker-compose") == 0;
-        input_suggest_name(usual ? strrchr(file->folder, '/') : stem, name);
-    }
-    if (name[0] != '\0')
-        memcpy(source->vm_name, name, sizeof(name));
+    char *here = get_current_dir_name();
+    bool relative = file->path[0] != '/' && here != NULL;
+    if (strcmp(file->path, "-") == 0)
+        (void)ppn_text_copy(source->origin, sizeof(source->origin), "-");
+    else if (file->folder[0] != '\0' &&
+             snprintf(source->origin, sizeof(source->origin), "%s%s%s", relative ? here : "",
+                      relative ? "/" : "", file->path) >= (int)sizeof(source->origin))
+        source->origin[0] = '\0';
+    free(here);
 }
 
 static int read_compose(struct up_source *source, const char *env_path)
@@ -328,7 +374,8 @@ static int read_compose(struct up_source *source, const char *env_path)
     recipe->address = compose->address;
     recipe->port_count = compose->port_count;
     memcpy(recipe->ports, compose->ports, sizeof(recipe->ports));
-    name_vm(source);
+    name_vm(source, &env);
+    find_origin(source);
     return CLI_OK;
 }
 

@@ -92,6 +92,8 @@ int up_tar_prepare(struct up_files *files, const struct up_source *source, const
         add_string(files, "", "web", web);
     if (recipe->data[0] != '\0')
         add_string(files, "", "data-folder", recipe->data);
+    if (source->origin[0] != '\0')
+        add_string(files, "", "origin", source->origin);
     if (domain != NULL)
         add_string(files, "", "domain", domain);
     for (size_t i = 0; i < APP_SCRIPTS; i++) {

@@ -48,7 +48,7 @@ static const struct web_command commands[] = {
                 APP_FIELDS}},
     {"up-compose", OWNER, "up", .outlasts_request = true,
      .fields = {{"compose", WEB_DOCUMENT, NULL, true}, {"env", WEB_INPUT, "--env-file", false},
-                APP_FIELDS}},
+                {"yes", WEB_FLAG, "--yes", false}, APP_FIELDS}},
     {"device-add", OWNER, "device", {"add"}, .admin_key = WEB_KEY_REQUIRED,
      .fields = {{"name", WEB_NAME, NULL, true}, {"via", WEB_NAME, "--via", false},
                 {"endpoint", WEB_TEXT, "--endpoint", false}, {"right", WEB_RIGHT, "--may", false},

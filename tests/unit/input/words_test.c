@@ -99,6 +99,24 @@ Test(address, comes_back_with_its_port)
     cr_expect_eq(input_address_plausible("fe80::1%eth0", &why), PPN_OK);
 }
 
+Test(name, a_suggestion_keeps_the_base_letters)
+{
+    static const char *const cases[][2] = {{"B\u00fcro", "buro"},
+                                           {"Bu\u0308ro", "buro"},
+                                           {"Comptabilit\u00e9", "comptabilite"},
+                                           {"Stra\u00dfe \u00d7 2", "strasse-2"},
+                                           {"\u0141\u00f3d\u017a", "lodz"},
+                                           {"K\u1ebf to\u00e1n", "ke-toan"},
+                                           {"Bucure\u0219ti", "bucuresti"},
+                                           {"\u0421\u043a\u043b\u0430\u0434", ""},
+                                           {"a\U0001f600z\xe1\x80", "a-z"}};
+    char name[PPN_NAME_MAX + 1];
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        input_suggest_name(cases[i][0], name);
+        cr_expect_str_eq(name, cases[i][1]);
+    }
+}
+
 Test(name, a_suggestion_is_valid_and_a_reference_finds_it)
 {
     char name[PPN_NAME_MAX + 1], found[PPN_NAME_MAX + 1];

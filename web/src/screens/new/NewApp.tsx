@@ -206,8 +206,10 @@ function useUp(recipe: Recipe, values: AppForm, exists: boolean) {
       setStep({ label: "Contacting the pool" });
       setLast(undefined);
       if (!plan && (exists || recipe.compose) && !(await mayGoOn(name, fields))) return;
+      // One of the warnings that the user has now accepted may be that a different project is replaced.
+      const confirmed = recipe.compose && exists && plan?.warnings.length ? { ...fields, yes: true } : fields;
       // The request outlives this screen, so that its result can still be reported.
-      const { notes } = await commandWithNotes(name, fields, (label, done) => setStep({ label, done, total: done ? 100 : 0 })).catch(
+      const { notes } = await commandWithNotes(name, confirmed, (label, done) => setStep({ label, done, total: done ? 100 : 0 })).catch(
         (thrown: unknown) => {
           if (signal.aborted) toast(explain(toError(thrown)).error);
           throw thrown;
