@@ -15,6 +15,8 @@ info:
 
         curl -H 'PPN-Client: curl' http://pool.ppn/v1/nodes
 
+    Over plain HTTP, a request with an Origin header counts as a browser's, and may be refused with status 426.
+
     Request bodies are validated strictly: an unknown field causes an error that names the field. Within a schema
     version, fields and the values of an enum may be added, but are never renamed or removed.
 
@@ -4357,7 +4359,7 @@ paths:
       operationId: https_settings
       x-from: local
       summary: Switches plain HTTP off or on for devices
-      description: Plain HTTP cannot be turned off while HTTPS is off, or while a device with access to the web UI connects through a machine without HTTPS.
+      description: While plain HTTP is on, programs can use it, but most browsers cannot (see manual/https.md). It cannot be turned off while HTTPS is off, or while a device with access to the web UI connects through a machine without HTTPS.
       requestBody:
         content:
           application/json:
@@ -4378,7 +4380,7 @@ paths:
       operationId: https_on
       x-from: local
       summary: Creates the certificate authority, unless the pool already has one
-      description: After this node starts, the request fails with `busy` until the node has heard from another of the owner's machines.
+      description: A new pool has one from the start, and an upgraded pool gets one automatically. After this node starts, the request fails with `busy` until the node has heard from another of the owner's machines.
       responses:
         "200":
           description: Done

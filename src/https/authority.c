@@ -58,6 +58,14 @@ enum ppn_error https_certify(const struct node_flows *flows, json_t *order,
     return error;
 }
 
+enum ppn_error https_create_authority(const struct node_flows *flows, os_child_exit_fn *on_exit,
+                                      void *context, struct os_child **child,
+                                      struct ppn_failure *failure)
+{
+    return https_certify(flows, json_pack("{ss}", "pool", flows->pool->network_name), on_exit,
+                         context, child, failure);
+}
+
 json_t *https_certified(const struct os_child_result *result, struct ppn_failure *failure)
 {
     const char *cause = result->err.size > 0 ? (const char *)result->err.data : result->text;

@@ -18,7 +18,7 @@ bool https_is_on(const struct node_flows *flows);
 /* The result is borrowed. It is NULL if there is no authority, or if this node is not trusted with
  * it. */
 const json_t *https_authority(const struct node_flows *flows);
-/* Whether devices may still use the web UI without TLS. */
+/* Whether programs, and the browsers that devices.h exempts, may connect without TLS. */
 bool https_allows_http(const struct node_flows *flows);
 
 /* Runs ppn-certify, and takes ownership of `order`, which https/certify/main.c describes. The
@@ -26,6 +26,10 @@ bool https_allows_http(const struct node_flows *flows);
 enum ppn_error https_certify(const struct node_flows *flows, json_t *order,
                              os_child_exit_fn *on_exit, void *context, struct os_child **child,
                              struct ppn_failure *failure) PPN_CHECK;
+/* Runs it to create an authority. */
+enum ppn_error https_create_authority(const struct node_flows *flows, os_child_exit_fn *on_exit,
+                                      void *context, struct os_child **child,
+                                      struct ppn_failure *failure);
 /* Call this from `on_exit`. Returns the answer, which the caller releases, or NULL and a
  * failure. */
 json_t *https_certified(const struct os_child_result *result, struct ppn_failure *failure);

@@ -7,6 +7,7 @@
 #include "admission/admission.h"
 #include "base/log.h"
 #include "https/authority.h"
+#include "https/devices.h"
 #include "https/guests.h"
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
@@ -25,7 +26,8 @@ struct node_https {
     json_t *page;
     int64_t asked_unix_ms, issued_unix_ms;
     struct ppn_failure listening, signing; /* the last failures, or PPN_OK */
-    bool http;                             /* the value that was last reported to the watcher */
+    bool http, unusable;                   /* the values that were last reported to the watcher */
+    uint32_t storing;                      /* settings that are not on the disk yet */
     os_fn *changed;
     void *context;
 };
@@ -40,9 +42,17 @@ static void note(struct node_https *https, struct ppn_failure *last, const struc
     node_tell_alarms(https->flows->pool);
 }
 
+/* The wait for the first certificate does not count, or each restart would reopen plain HTTP. */
+static bool is_unusable(const struct node_https *https)
+{
+    return (https->page == NULL && https->signing.code != PPN_OK) ||
+           https_page_name_taken(https->flows);
+}
+
 static void tell(struct node_https *https)
 {
     https->http = https_allows_http(https->flows);
+    https->unusable = is_unusable(https);
     if (https->changed != NULL)
         https->changed(https->context);
 }
@@ -95,15 +105,80 @@ static void forget_page(struct node_https *https)
         set_page(https, NULL);
 }
 
+/* ---- the first root ---- */
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    struct node_https *https = context;
+    https->storing--;
+    note(https, &https->signing, failure != NULL ? failure : &(struct ppn_failure){});
+    if (failure == NULL)
+        node_https_members(https);
+}
+
+static void on_created(void *context, const struct os_child_result *result)
+{
+    struct node_https *https = context;
+    struct ppn_failure failure = {};
+    json_auto_t *authority = https_certified(result, &failure);
+    https->child = NULL;
+    if (https_is_on(https->flows))
+        node_https_members(https);
+    else if (authority != NULL &&
+             node_shared_set(https->flows->shared, HTTPS_AUTHORITY_SETTING, authority,
+                             NODE_SHARED_PRIVATE, on_stored, https, &failure) == PPN_OK)
+        https->storing++;
+    else
+        note(https, &https->signing, &failure);
+}
+
+/* Only the first trusted member creates the root, and only while it sees all the others. One that
+ * is off may have a root that devices already trust, and the later root would replace it. */
+static bool creates_root(const struct node_pool *pool)
+{
+    struct node_member member;
+    bool is_first = false;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if (ppn_node_id_equal(&member.id, &pool->identity.id))
+            is_first = true;
+        else if (node_shared_trusted(pool, &member.id) &&
+                 (!is_first || !node_member_alive(pool, &member.id)))
+            return false;
+    }
+    return is_first;
+}
+
+/* A new pool and an upgraded one take the same steps. A new pool's list of old devices is empty. */
+static void set_up(struct node_https *https)
+{
+    const struct node_flows *flows = https->flows;
+    struct ppn_failure failure = {};
+    if (https->storing > 0 || flows->pool->phase != NODE_MEMBER || flows->pool->stopping ||
+        !node_shared_trusted(flows->pool, &flows->pool->identity.id) ||
+        !node_shared_synced(flows->shared))
+        return;
+
+    if (!https_has_old_devices(flows) &&
+        https_list_old_devices(flows, on_stored, https, &failure) == PPN_OK)
+        https->storing++;
+    if (https->child == NULL && !https_is_on(flows) && creates_root(flows->pool))
+        (void)https_create_authority(flows, on_created, https, &https->child, &failure);
+    if (failure.code != PPN_OK)
+        note(https, &https->signing, &failure);
+}
+
+/* ---- following the authority ---- */
+
 static void check(void *context)
 {
     struct node_https *https = context;
     const struct node_pool *pool = https->flows->pool;
     const json_t *authority = https_authority(https->flows);
     struct ppn_failure failure = {0};
-    if (https->http != https_allows_http(https->flows))
+    if (https->http != https_allows_http(https->flows) || https->unusable != is_unusable(https))
         tell(https);
     os_timer_poll(&https->check, ppn_seconds(CHECK_S));
+    set_up(https);
     if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN &&
         admission_founded(pool->log))
         (void)!https_guests_listen(&https->guests, &failure);
@@ -129,6 +204,11 @@ void node_https_members(struct node_https *https)
 const json_t *node_https_page(const struct node_https *https)
 {
     return https->page;
+}
+
+bool node_https_required(const struct node_https *https, const struct node_device *device)
+{
+    return !is_unusable(https) && https_device_state(https->flows, device) == HTTPS_DEVICE_REQUIRED;
 }
 
 void node_https_watch(struct node_https *https, os_fn *changed, void *context)
@@ -164,6 +244,7 @@ void node_https_close(struct node_https *https)
     if (https == NULL)
         return;
     node_shared_unwatch(https->flows->shared, &https->watch);
+    node_shared_forget(https->flows->shared, https);
     os_timer_stop(&https->check);
     https_guests_close(&https->guests);
     forget_page(https);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Follows the pool's authority (authority.h). While an authority exists, this node answers its
- * guests. If it can sign, it also keeps a certificate for pool.ppn, whether or not a device
- * connects here. That certificate and its key are only in memory, and are replaced each day. */
+/* Creates the pool's authority (authority.h) if it has none, and follows it. While an authority
+ * exists, this node answers its guests. If it can sign, it also keeps a certificate for pool.ppn,
+ * whether or not a device connects here. That certificate and its key are only in memory, and are
+ * replaced each day. */
 
 #include <jansson.h>
 
@@ -20,8 +21,10 @@ void node_https_members(struct node_https *https);
 /* Returns {"root","chain","key"} for the web UI, or NULL if there is none. The result is
  * borrowed. */
 const json_t *node_https_page(const struct node_https *https);
-/* `changed` is called when the result of node_https_page or https_allows_http changes. Pass NULL to
- * stop the calls. */
+/* Whether the browser of a device that connects here must use HTTPS. */
+bool node_https_required(const struct node_https *https, const struct node_device *device);
+/* `changed` is called when the result of node_https_page or https_allows_http changes, or when that
+ * of node_https_required may have changed although no setting has. Pass NULL to stop the calls. */
 void node_https_watch(struct node_https *https, os_fn *changed, void *context);
 
 /* Returns why certificates are not renewed here, or NULL if there is no problem. */

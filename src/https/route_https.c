@@ -5,9 +5,9 @@
 
 #include <stdlib.h>
 
-#include "admission/admission.h"
 #include "base/step.h"
 #include "https/authority.h"
+#include "https/devices.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
@@ -80,8 +80,7 @@ static void make_root(const struct node_call *call, bool replaces)
     if (making != NULL)
         *making = (struct making){call->flows, call->request, NULL, replaces};
     if (making == NULL ||
-        https_certify(call->flows, json_pack("{ss}", "pool", call->flows->pool->network_name),
-                      on_made, making, &making->child, &failure) != PPN_OK) {
+        https_create_authority(call->flows, on_made, making, &making->child, &failure) != PPN_OK) {
         free(making);
         api_reply_failure(call->request, &failure);
         return;
@@ -121,19 +120,16 @@ static enum ppn_error check_devices(const struct node_flows *flows, struct ppn_f
     const struct node_pool *pool = flows->pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     struct node_device device;
-    struct node_member machine;
-    struct node_vm vm;
     if (!https_is_on(flows))
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(HTTPS_ON),
                              "switch HTTPS on first: {next}");
-    if (node_member_by_name(pool, NODE_PAGE_NAME, &machine) ||
-        node_vm_by_name(flows->directory, NODE_PAGE_NAME, &vm) != PPN_ERROR_NOT_FOUND)
+    if (https_page_name_taken(flows))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "a VM or machine is named " NODE_PAGE_NAME
                         ", so devices can reach the web UI only by its address, which has no "
                         "certificate. Rename it first");
     for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
-        if (device.vpn || (device.may == ADMISSION_MAY_NOTHING && device.person == 0))
+        if (device.vpn || !https_device_has_page(&device))
             continue;
         if (!node_shared_trusted(pool, &device.node))
             return ppn_fail(failure, PPN_ERROR_CONFLICT,

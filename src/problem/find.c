@@ -10,6 +10,8 @@
 #include "devices/people/people.h"
 #include "failover/route_what_if.h"
 #include "host/os_release.h"
+#include "https/authority.h"
+#include "https/devices.h"
 #include "monitor/alerts.h"
 #include "node/membership/gossip.h"
 #include "node/membership/joins.h"
@@ -63,6 +65,34 @@ static void add_locked_devices(const struct node_flows *flows, struct problem_li
         if (device.person == 0 || (people_find(flows->shared, device.person, &person) &&
                                    json_array_size(person.operate) > 0))
             PROBLEM_ADD(list, DEVICE_LOCKED, &subject);
+    }
+}
+
+static void add_http_devices(const struct node_flows *flows, const struct problem_subject *pool,
+                             struct problem_list *list)
+{
+    static const struct {
+        enum https_device_state state;
+        enum problem_row row;
+        const char *reason;
+    } cases[] = {{HTTPS_DEVICE_NOT_YET, PROBLEM_HTTP_NOT_YET, "not-yet"},
+                 {HTTPS_DEVICE_UNTRUSTED_NODE, PROBLEM_HTTP_UNTRUSTED_NODE, "untrusted-node"},
+                 {HTTPS_DEVICE_NO_ROOT, PROBLEM_HTTP_NO_ROOT, "no-root"},
+                 {HTTPS_DEVICE_NAME_TAKEN, PROBLEM_HTTP_NAME_TAKEN, "name-taken"}};
+    struct problem_names names[HTTPS_DEVICE_STATES] = {};
+    struct node_device device;
+    if (!https_allows_http(flows))
+        return;
+
+    for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);) {
+        if (https_device_has_page(&device))
+            problem_names_add(&names[https_device_state(flows, &device)], device.name);
+    }
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct problem_names *found = &names[cases[i].state];
+        if (found->count > 0)
+            PROBLEM_ADD_ROW(list, cases[i].row, pool, found->text, PROBLEM_NUMBER(found->count),
+                            cases[i].reason);
     }
 }
 
@@ -200,6 +230,7 @@ void node_problems_find(const struct node_flows *flows, bool full, struct proble
     add_clones(flows, list);
     add_clocks(flows, list);
     add_locked_devices(flows, list);
+    add_http_devices(flows, &facts.subject, list);
     node_problems_find_here(flows, full, list);
     node_problems_find_in_links(flows, list);
     node_problems_find_in_retries(flows, list);

@@ -12,7 +12,6 @@
 
 struct devices {
     struct web_server *server;
-    struct os_stream *stream;
     bool failed;
     struct ppn_failure *failure;
 };
@@ -20,7 +19,7 @@ struct devices {
 static bool read_device(const json_t *row, struct web_visitor *device)
 {
     const json_t *addresses = json_object_get(row, "addresses");
-    *device = (struct web_visitor){0};
+    *device = (struct web_visitor){.needs_tls = json_is_true(json_object_get(row, "needs_tls"))};
     for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OWNER; right++) {
         if (strcmp(ppn_json_text(row, "right"), web_right_name(right)) == 0)
             device->right = right;
@@ -79,7 +78,7 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     struct devices *devices = context;
     (void)reason;
     (void)text;
-    devices->stream = NULL;
+    devices->server->table = NULL;
     os_loop_stop(devices->server->loop);
 }
 
@@ -102,10 +101,11 @@ enum ppn_error web_devices_serve(struct web_server *server, const char *address,
     enum ppn_error error = tls ? web_server_open_tls(server, WEB_DEVICES_TLS_FD, failure) : PPN_OK;
     if (error == PPN_OK)
         error =
-            os_stream_adopt(server->loop, WEB_DEVICES_TABLE_FD, &config, &devices.stream, failure);
+            os_stream_adopt(server->loop, WEB_DEVICES_TABLE_FD, &config, &server->table, failure);
     if (error != PPN_OK)
         return error;
     os_loop_run(server->loop);
-    os_stream_close(devices.stream);
+    os_stream_close(server->table);
+    server->table = NULL;
     return devices.failed ? failure->code : PPN_OK;
 }

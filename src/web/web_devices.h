@@ -7,7 +7,8 @@
  *   {"node":"ant","devices":[{"name":"phone","id":"HEX","right":"look","addresses":["10.0.0.2"]}]}
  *
  * With --tls it gets a second socket, for TLS. The table may then have "https", which is
- * {"root","chain","key"} in PEM, and "http":false. The loop stops when that stream ends. */
+ * {"root","chain","key"} in PEM, and "http":false. A device may have "needs_tls":true. When a device
+ * without it uses TLS, its id is written back as a line. The loop stops when that stream ends. */
 
 #include "web/web_exchange.h"
 

@@ -15,6 +15,7 @@ enum {
     WEB_ACTOR_MAX = PPN_NAME_MAX + 16
 };
 
+struct os_stream;
 struct web_exchange;
 struct web_imports;
 struct web_relay;
@@ -39,6 +40,7 @@ struct web_server {
     struct web_gate gate;
     json_t *certificates; /* {"root","chain","key"} in PEM, or NULL without HTTPS */
     struct web_tls *tls;
+    struct os_stream *table; /* the stream of web_devices.h, or NULL */
     struct MHD_Daemon *daemon;
     struct os_io io;
     struct os_timer timer;

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "os/os_address.h"
 #include "os/os_clock.h"
+#include "os/os_stream.h"
 #include "web/web_command.h"
 #include "web/web_console.h"
 #include "web/web_files.h"
@@ -107,6 +108,14 @@ static void check_limits(struct web_exchange *exchange)
 
 /* ---- requests ---- */
 
+static void report_tls(const struct web_server *server, const struct web_visitor *device)
+{
+    char line[WEB_DEVICE_ID_MAX + 2];
+    int size = snprintf(line, sizeof(line), "%s\n", device->id);
+    if (server->table != NULL)
+        (void)!os_stream_write(server->table, ppn_slice(line, (size_t)size));
+}
+
 static void begin(struct web_exchange *exchange, const char *method)
 {
     struct web_gate *gate = &exchange->server->gate;
@@ -131,6 +140,8 @@ static void begin(struct web_exchange *exchange, const char *method)
                                                             : "device";
     (void)snprintf(exchange->actor, sizeof(exchange->actor), "%s:%s",
                    gate->for_owner ? "web" : kind, visitor->name);
+    if (exchange->verdict.reports_tls)
+        report_tls(exchange->server, visitor);
     check_limits(exchange);
     if (exchange->verdict.handler == WEB_HANDLER_API || is_command(exchange))
         web_relay_open(exchange);
@@ -346,7 +357,9 @@ void web_server_set_devices(struct web_server *server, const struct web_visitor 
     web_imports_prune(server->imports);
     for (struct web_connection *c = server->connections; c != NULL; c = c->next) {
         const struct web_account *account = web_gate_account(&server->gate, c->from.address);
-        if (account == NULL || account->serial != c->serial)
+        bool plain_browser = !c->tls && c->exchange != NULL && c->exchange->verdict.from_browser;
+        if (account == NULL || account->serial != c->serial ||
+            (plain_browser && account->visitor.needs_tls))
             cut(c);
     }
 }

@@ -31,7 +31,7 @@ static void compare_routers(const struct web_request *request, enum web_right ri
 static void fuzz_gate(struct web_request request, enum web_right right)
 {
     static struct web_gate gate;
-    const struct web_visitor device = {"phone", "1", right, {{1}}};
+    const struct web_visitor device = {"phone", "1", right, {{1}}, false};
     const struct web_sign_in sign_in = {0};
     const struct ppn_instant now = {0};
     if (gate.last_serial == 0)

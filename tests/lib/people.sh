@@ -37,10 +37,22 @@ answering() { # MACHINE ADDRESS...: prints those that answer
 reaches() { [ "$(answering "$1" "${all[@]}")" = "$(printf '%s\n' "${@:2}" | sort)" ]; } # MACHINE ADDRESS...
 must_reach() { within 120 reaches "$@" || fail "$1 reaches \"$(answering "$1" "${all[@]}" | xargs)\", not \"${*:2}\""; }
 
-# Sets $token.
-signs_in() { token=$(asks "$1" web/session -m 2 --json '{}' | jq -er .token); } # MACHINE
+# Sets $token. Like a user, it opens http://pool.ppn, and changes to HTTPS if it is told to.
+signs_in() { # MACHINE
+    local answer
+    scheme_of[$1]=http
+    answer=$(asks "$1" web/session -m 2 --json '{}' -w ' %{http_code}') || return
+    if [ "${answer##* }" = 426 ]; then
+        scheme_of[$1]=https
+        answer=$(asks "$1" web/session -m 2 --json '{}' -w ' %{http_code}') || return
+    fi
+    token=$(jq -er .token <<<"${answer% *}")
+}
+declare -gA scheme_of=()
+# It accepts any certificate. web/https verifies them.
 asks() { # MACHINE PATH OPTION...
-    at "$1" curl -s --noproxy '*' -m 60 -H 'Host: pool.ppn' -H 'Origin: http://pool.ppn' \
-        -H "Authorization: Bearer ${token-}" "http://$page/$2" "${@:3}"
+    local scheme=${scheme_of[$1]:-https}
+    at "$1" curl -sk --noproxy '*' -m 60 -H 'Host: pool.ppn' -H "Origin: $scheme://pool.ppn" \
+        -H "Authorization: Bearer ${token-}" "$scheme://$page/$2" "${@:3}"
 }
 is_shown() { signs_in "$1" && asks "$1" v1/me | jq -e "$2"; } # MACHINE JQ-CONDITION

@@ -125,7 +125,7 @@ async function anyAlphabet(page: Page): Promise<void> {
 async function employee(page: Page, here: Visit): Promise<void> {
   await openPerson(page, "Ben");
   await actAsPersonDevice(page, "Ben");
-  const phone = await here.open("http://pool.ppn/");
+  const phone = await here.openAsDevice();
   await phone.getByRole("listitem").filter({ hasText: "payroll" }).getByText("Read only").waitFor();
   assert.equal(await officeAddress(phone), noted("address"));
   await phone.getByText("Steps for Windows").click();

@@ -1,4 +1,4 @@
-// tests/system/web/https browser: a device switches HTTPS on, trusts the root as a user would, and opens a console.
+// tests/system/web/https browser: a new device trusts the root as a user would, and opens a console.
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -27,12 +27,12 @@ mkdirSync(store, { recursive: true });
 await run("certutil", "-N", "-d", `sql:${store}`, "--empty-password");
 
 await visit("n1", (here) =>
-  here.step("a device switches HTTPS on, and gets the root", async () => {
+  here.step("over HTTP, a new device gets only the root", async () => {
     await opens(here, "http://pool.ppn/");
     const page = await here.open("http://pool.ppn/#/settings/https");
-    await button(page, "Turn on HTTPS").waitFor();
-    await check(page, "https-off");
-    await button(page, "Turn on HTTPS").click();
+    await page.getByRole("heading", { name: "The web UI requires HTTPS" }).waitFor();
+    assert.equal(await page.getByRole("navigation").count(), 0);
+    await check(page, "https-new-device");
     await until("the browser warns", () =>
       here.open("https://pool.ppn/").then(
         () => false,

@@ -116,6 +116,11 @@ export class Visit {
     return page;
   }
 
+  /** Opens the web UI as the device does. The certificate is not verified, which https.ts does. */
+  openAsDevice(options: BrowserContextOptions = {}): Promise<Page> {
+    return this.open("https://pool.ppn/", { ignoreHTTPSErrors: true, ...options });
+  }
+
   async step(title: string, work: () => Promise<void>): Promise<void> {
     console.log(`-- ${title} (${Math.round(process.uptime())}s)`);
     await work();

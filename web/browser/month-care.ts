@@ -240,7 +240,7 @@ async function typeOnPhone(phone: Page, kind: string): Promise<void> {
 }
 
 export const phone: Part = async (page, here) => {
-  const open = () => here.open("http://pool.ppn/", { viewport: SIZES.phone, hasTouch: true, isMobile: true });
+  const open = () => here.openAsDevice({ viewport: SIZES.phone, hasTouch: true, isMobile: true });
   const checks = await open();
   for (const route of [
     "new",

@@ -117,8 +117,6 @@ await visit("n1", (here) =>
     await until("the tunnel works", () => works(run("curl", "-sfm", "5", "http://pool.ppn/")));
     const page = await here.open("http://pool.ppn/");
     await checkScreen(page, "first");
-    await page.getByRole("link", { name: "set up HTTPS" }).click();
-    await button(page, "Turn on HTTPS").click();
     const root = await (await download(page.getByRole("link", { name: "download the root certificate" }))).path();
     await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", root);
     await until("HTTPS answers", () => works(run("curl", "-sfm", "5", "--cacert", root, "https://pool.ppn/")));

@@ -55,7 +55,7 @@ await visit("n2", async (here) => {
   const page = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
   const unlocks = await addAuthenticator(page);
   await here.step("plain HTTP leads to HTTPS, and that to the passkey", async () => {
-    await page.getByRole("link", { name: "https://pool.ppn" }).click();
+    await page.getByRole("link", { name: "Open https://pool.ppn" }).click();
     await button(page, "Create a passkey").waitFor();
     await check(page, "owner-passkey");
     await button(page, "Create a passkey").click();

@@ -62,7 +62,7 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await owner.getByText(`Has the same access as ${NAME}`).waitFor();
   await checkScreen(owner, "people");
 
-  const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
+  const phone = await here.openAsDevice({ viewport: SIZES.phone });
   await phone.getByText(NAME).waitFor();
   assert.equal(await phone.getByRole("navigation").count(), 0);
   await checkScreen(phone, "person-vms");

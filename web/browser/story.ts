@@ -258,7 +258,7 @@ async function foreignOrigin(here: Visit, page: Page): Promise<void> {
 }
 
 async function viewOnly(here: Visit, owner: Page): Promise<void> {
-  const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone, colorScheme: "dark" });
+  const phone = await here.openAsDevice({ viewport: SIZES.phone, colorScheme: "dark" });
   await phone.getByText("phone, view only").waitFor();
   await phone.getByRole("link", { name: "web" }).first().click();
   await heading(phone, /^web/);

@@ -19,11 +19,13 @@ static void print_state(const json_t *state)
 {
     const json_t *root = json_object_get(state, "root");
     if (!cli_flag(state, "on")) {
-        (void)puts("HTTPS is off. To turn it on: ppn https on");
+        (void)puts("HTTPS is off. PPN turns it on once all of your machines are upgraded and "
+                   "running. To turn it on now: ppn https on");
         return;
     }
     (void)printf("HTTPS is on, and http://pool.ppn %s.\n",
-                 cli_flag(state, "http") ? "works too" : "only offers the root certificate");
+                 cli_flag(state, "http") ? "still works for programs"
+                                         : "only offers the root certificate");
     if (root == NULL) {
         (void)puts("This machine is rented or does not have the `operate` permission, so it has no "
                    "certificates.");
@@ -32,7 +34,7 @@ static void print_state(const json_t *state)
     (void)printf("root     %s\n"
                  "SHA-256  %s\n"
                  "SHA-1    %s\n"
-                 "To trust it on a device, open the web UI on it and go to Settings, HTTPS.\n"
+                 "To trust it on a device, open http://pool.ppn on it and follow the steps.\n"
                  "To give a VM its certificate, run in the VM: %s\n",
                  cli_text(root, "name"), cli_text(root, "sha256"), cli_text(root, "sha1"),
                  cli_text(state, "vm_command"));
@@ -89,11 +91,10 @@ static int run_https(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"on",
-     .help = "create the pool's certificate authority, which can sign only names ending in .ppn"},
+    {"on", .help = "create the pool's certificate authority now, if an upgraded pool has none yet"},
     {"root", .help = "print the root certificate, so that a device can trust it"},
-    {"http off", .help = "let devices open the web UI only at https://pool.ppn"},
-    {"http on", .help = "also allow http://pool.ppn (the initial setting)"},
+    {"http off", .help = "require HTTPS from programs too, and from all browsers"},
+    {"http on", .help = "let programs use http://pool.ppn (the initial setting)"},
     {"new-root",
      .help =
          "replace the certificate authority, for example after one of your machines was stolen"},
@@ -103,4 +104,4 @@ static const struct cli_option options[] = {
 CLI_COMMAND(cli_https, "https", "[on | root | http off | http on | new-root [--yes]]",
             "Manages the certificate authority for the web UI and VMs", .run = run_https,
             .options = options, .arguments = {0, 2, "on root http new-root|off on"},
-            .examples = "ppn https on\nppn https root\n");
+            .examples = "ppn https\nppn https root\n");

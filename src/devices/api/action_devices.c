@@ -14,6 +14,7 @@
 #include "devices/people/people.h"
 #include "devices/vpn/vpn.h"
 #include "encryption/keys/keys.h"
+#include "https/devices.h"
 #include "node/api/action.h"
 #include "node/api/remote.h"
 #include "node/pool/shared_settings.h"
@@ -54,10 +55,7 @@ static json_t *page_json(const struct node_flows *flows)
 {
     char text[OS_ENDPOINT_TEXT];
     uint8_t address[16];
-    struct node_member member;
-    struct node_vm vm;
-    if (!node_member_by_name(flows->pool, NODE_PAGE_NAME, &member) &&
-        node_vm_by_name(flows->directory, NODE_PAGE_NAME, &vm) == PPN_ERROR_NOT_FOUND)
+    if (!https_page_name_taken(flows))
         return json_string("http://" NODE_PAGE_NAME ".ppn");
     node_page_address(flows->pool, address);
     os_address_text(address, text);

@@ -18,6 +18,7 @@
 #include "devices/passkey/passkey.h"
 #include "devices/people/people.h"
 #include "https/authority.h"
+#include "https/devices.h"
 #include "https/https.h"
 #include "node/api/sealed.h"
 #include "node/mesh/mesh.h"
@@ -61,6 +62,7 @@ static const char *right_of(const struct node_flows *flows, const struct node_de
                             char id[static PPN_HEX_MAX])
 {
     enum { VERSION_AT = 2 * PPN_ID_SIZE - 16 };
+    static_assert((int)VERSION_AT >= (int)HTTPS_DEVICE_KEY_DIGITS);
     bool locked = node_device_locked(flows, device);
     struct person person;
     ppn_hex(device->id.bytes, sizeof(device->id.bytes), id);
@@ -91,8 +93,10 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
         if (right == NULL || node_sealed_name_taken(flows, &device))
             continue;
         os_address_text(device.guests4, ipv4);
-        (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",
-                                                       id, "right", right, "addresses", ipv4));
+        (void)json_array_append_new(devices,
+                                    json_pack("{ss ss ss s[s] sb}", "name", device.name, "id", id,
+                                              "right", right, "addresses", ipv4, "needs_tls",
+                                              node_https_required(flows->https, &device)));
         memcpy(address, self.guests4, sizeof(self.guests4));
         address[15] = 1;
     }
@@ -245,8 +249,22 @@ static void on_settings(void *context)
 static void on_https(void *context)
 {
     struct node_page *page = context;
+    node_page_devices(page);
     if (page->web.child != NULL)
         send_table(page);
+}
+
+/* Each line from ppn-web is the id of a device that has used HTTPS. */
+static size_t on_web_lines(void *context, struct ppn_slice bytes)
+{
+    const struct node_page *page = context;
+    size_t used = 0;
+    for (const uint8_t *end; (end = memchr(bytes.data + used, '\n', bytes.size - used)) != NULL;) {
+        size_t size = (size_t)(end - bytes.data) - used;
+        https_device_used_tls(page->flows, ppn_slice(bytes.data + used, size));
+        used += size + 1;
+    }
+    return used;
 }
 
 /* If this refuses a request with SIGNATURE, the web UI sends it again as an approval. */
@@ -276,7 +294,8 @@ struct node_page *node_page_open(const struct node_flows *flows)
                                              .start = start,
                                              .ended = on_end,
                                              .control_fd = TABLE_FD,
-                                             .write_max = TABLES_MAX};
+                                             .write_max = TABLES_MAX,
+                                             .read = on_web_lines};
     page->flows = flows;
     page->backend = *flows->backend;
     page->backend.socket = API_SOCKET_DEVICES;

@@ -17,7 +17,7 @@ struct evaluation {
     uint64_t unknown;
 };
 
-static void count_name(struct problem_names *names, const char *name)
+void problem_names_add(struct problem_names *names, const char *name)
 {
     static const char more[] = ", " PROBLEM_MORE_NAMES;
     size_t size = strlen(names->text);
@@ -45,22 +45,22 @@ static void count_vm(struct problem_pool *pool, struct problem_node *node,
                      const struct ppn_vm_info *info)
 {
     const struct ppn_protection_status *protection = &info->status.protection;
-    count_name(&node->vms, info->config.name);
+    problem_names_add(&node->vms, info->config.name);
     if (has_replica(protection)) {
         if (node->replicated_vms.count == 0 ||
             protection->replica_unix_ms < node->oldest_replica_unix_ms)
             node->oldest_replica_unix_ms = protection->replica_unix_ms;
-        count_name(&node->replicated_vms, info->config.name);
+        problem_names_add(&node->replicated_vms, info->config.name);
     }
     if (waits_for_key(&info->status))
-        count_name(&node->locked_vms, info->config.name);
+        problem_names_add(&node->locked_vms, info->config.name);
     node->has_backups = node->has_backups || protection->backup_unix_ms != 0;
     pool->vms++;
     pool->vms_to_back_up += !info->config.protection.no_backup;
     pool->vms_backed_up += protection->backup_unix_ms != 0;
     if (info->config.protection.copy == PPN_REPLICA_OFF && node->liveness <= PROBLEM_SUSPECT &&
         info->status.state != PPN_VM_DAMAGED)
-        count_name(&pool->without_replica, info->config.name);
+        problem_names_add(&pool->without_replica, info->config.name);
 }
 
 /* Whether the advice of a note has a step that the row does not offer. */

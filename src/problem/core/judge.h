@@ -22,12 +22,13 @@ struct problem_report {
     struct ppn_advice advice;
 };
 
-/* Counts VMs, and lists the names that fit. If there are more, PROBLEM_MORE_NAMES follows them. */
+/* Counts VMs or devices, and lists the names that fit. If there are more, PROBLEM_MORE_NAMES follows them. */
 #define PROBLEM_MORE_NAMES "..."
 struct problem_names {
     uint32_t count;
     char first[PPN_NAME_MAX + 1], text[160];
 };
+void problem_names_add(struct problem_names *names, const char *name);
 
 /* ---- the pool ---- */
 

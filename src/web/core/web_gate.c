@@ -89,10 +89,12 @@ static void add_device(struct web_gate *gate, const struct web_visitor *device)
     struct web_account *unused = NULL;
     PPN_ASSERT(device->right >= WEB_RIGHT_PERSON && device->right <= WEB_RIGHT_OWNER);
     for (uint32_t i = 0; i < WEB_DEVICES_MAX; i++) {
-        if (gate->accounts[i].serial == 0)
+        if (gate->accounts[i].serial == 0) {
             unused = &gate->accounts[i];
-        else if (same_visitor(&gate->accounts[i].visitor, device))
+        } else if (same_visitor(&gate->accounts[i].visitor, device)) {
+            gate->accounts[i].visitor.needs_tls = device->needs_tls;
             return;
+        }
     }
     PPN_ASSERT(unused != NULL);
     *unused = (struct web_account){.visitor = *device, .serial = ++gate->last_serial};
@@ -230,6 +232,19 @@ static struct web_verdict refuse_right(const struct web_visitor *device, enum we
     return verdict;
 }
 
+/* A program's requests are reported once, and a browser's at each sign-in. So a report that the
+ * daemon could not store is repeated, but not for every request. */
+static bool reports_tls(struct web_account *account, const struct web_request *request,
+                        enum web_handler handler)
+{
+    if (!request->tls || account->visitor.needs_tls || handler == WEB_HANDLER_FILE)
+        return false;
+
+    bool is_first = !account->has_used_tls;
+    account->has_used_tls = true;
+    return is_first || handler == WEB_HANDLER_SIGN_IN;
+}
+
 struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_request *request,
                                    struct ppn_instant now)
 {
@@ -260,6 +275,10 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
     if (gate->tls_only && !request->tls && route.handler != WEB_HANDLER_FILE)
         return refuse(426, PPN_ERROR_UNAUTHORIZED,
                       "The owner has switched plain HTTP off. Open https://pool.ppn.");
+    bool from_browser = route.handler != WEB_HANDLER_FILE && (!program || request->origin != NULL);
+    if (from_browser && account->visitor.needs_tls && !request->tls)
+        return refuse(426, PPN_ERROR_UNAUTHORIZED,
+                      "This device's browser must use HTTPS. Open https://pool.ppn.");
     if (route.handler == WEB_HANDLER_CONSOLE) {
         if (!program && !has_ticket(account, request->target, now))
             return refuse(403, PPN_ERROR_UNAUTHORIZED,
@@ -283,5 +302,9 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
     if (as_owner && route.handler != WEB_HANDLER_API && route.handler != WEB_HANDLER_CONSOLE &&
         route.handler != WEB_HANDLER_UPLOAD && route.handler != WEB_HANDLER_IMPORTS)
         return refuse(403, PPN_ERROR_SIGNATURE, "This needs the passkey of this device.");
-    return (struct web_verdict){.handler = route.handler, .status = 200, .as_owner = as_owner};
+    return (struct web_verdict){.handler = route.handler,
+                                .status = 200,
+                                .as_owner = as_owner,
+                                .from_browser = from_browser,
+                                .reports_tls = reports_tls(account, request, route.handler)};
 }

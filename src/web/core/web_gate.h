@@ -12,7 +12,11 @@
  *
  * A program on a device needs neither a session nor a ticket, because those only keep other
  * websites out. It sends the header PPN-Client instead. A browser adds that header to a cross-site
- * request only after a CORS preflight, which is always refused. */
+ * request only after a CORS preflight, which is always refused.
+ *
+ * Without TLS, a device that `needs_tls` gets only static files, unless a program sends the request.
+ * A script in a browser can add PPN-Client to a request for its own site, but cannot leave out the
+ * Origin header of a change. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -47,6 +51,7 @@ struct web_visitor {
     char id[WEB_DEVICE_ID_MAX + 1];
     enum web_right right;
     uint8_t addresses[WEB_ADDRESSES_MAX][16];
+    bool needs_tls; /* in its browser; a change of this ends no session */
 };
 
 struct web_slot {
@@ -59,6 +64,7 @@ struct web_account {
     struct web_visitor visitor;
     uint64_t serial; /* 0 if the slot is free; a serial is never reused */
     struct web_slot sessions[WEB_SESSIONS_MAX], tickets[WEB_TICKETS_MAX];
+    bool has_used_tls;
 };
 
 /* All zeros is a gate for devices, with no device yet. */
@@ -85,7 +91,9 @@ struct web_verdict {
     enum web_handler handler; /* WEB_HANDLER_NONE if refused; see `status` and `failure` */
     unsigned status;
     struct ppn_failure failure;
-    bool as_owner; /* a device is using its `owner` permission */
+    bool as_owner;     /* a device is using its `owner` permission */
+    bool from_browser; /* the web UI sent it, and it is not for a static file */
+    bool reports_tls;  /* the daemon must learn that this device uses HTTPS */
 };
 
 void web_gate_set_owner(struct web_gate *gate, const char *name);
@@ -93,7 +101,7 @@ void web_gate_set_owner(struct web_gate *gate, const char *name);
 void web_gate_add_host(struct web_gate *gate, const char *host);
 bool web_gate_knows_host(const struct web_gate *gate, const char *host);
 
-/* Replaces all devices. Only a row that stays exactly the same keeps its serial. */
+/* Replaces all devices. A device keeps its serial only if nothing but `needs_tls` has changed. */
 void web_gate_set_devices(struct web_gate *gate, const struct web_visitor *devices, uint32_t count);
 /* Finds the account of an address, or NULL. Valid until the next web_gate_set_devices. */
 struct web_account *web_gate_account(struct web_gate *gate, const uint8_t source[static 16]);

@@ -440,8 +440,8 @@ class Devices(Case):
         self.phone, self.laptop = (Client(port, "pool.ppn", f"127.0.0.{n}", self.tls) for n in (2, 3))
         self.assertEqual([self.phone.sign_in()["right"], self.laptop.sign_in()["right"]], ["look", "operate"])
 
-    def tell(self, *rights: str) -> None:
-        rows = [{"name": f"d{n}", "id": str(n), "right": right, "addresses": [f"127.0.0.{n}"]}
+    def tell(self, *rights: str, **more: bool) -> None:
+        rows = [{"name": f"d{n}", "id": str(n), "right": right, "addresses": [f"127.0.0.{n}"]} | more
                 for n, right in enumerate(rights, 2)]
         self.table.sendall(json.dumps({"node": "ant", "devices": rows} | self.settings).encode() + b"\n")
 
@@ -525,6 +525,31 @@ class DevicesWithTls(Devices):
         with subprocess.Popen([PPN.parent / "ppn-certify"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as child:
             until(lambda: "\nUid:\t0\t" not in pathlib.Path(f"/proc/{child.pid}/status").read_text())
             self.assertIsNone(child.poll())
+
+    def test_after_its_first_https_session_only_programs_keep_http(self) -> None:
+        self.table.settimeout(60)
+        with self.table.makefile() as reports:
+            self.assertEqual([reports.readline(), reports.readline()], ["2\n", "3\n"])
+        browser, program = (Client(self.port, "pool.ppn", "127.0.0.3") for _ in range(2))
+        program.headers = {"Host": "pool.ppn", "PPN-Client": "test"}
+        browser.sign_in()
+        with (self.laptop.console("a") as stays, browser.console("a") as ends,
+              program.ask("GET", "/v1/events?all=1") as events):
+            self.assertEqual([message(stays)[1], message(ends)[1], events.read(5)], [b"hello"] * 3)
+            self.tell("look", "operate", needs_tls=True)
+            self.assertRaises((EOFError, ConnectionError), message, ends)
+            stays.sendall(frame(BLOCK[:100]))
+            self.assertEqual(message(stays)[1], BLOCK[:100])
+            until(lambda: Daemon.ended)
+            self.assertEqual(len(Daemon.ended), 1)
+
+        Daemon.seen.clear()
+        self.assertEqual([browser.status("GET", "/v1/status"),
+                          browser.status("POST", "/web/session", b"{}"),
+                          browser.status("POST", "/v1/vms/a/kill", b"{}", PPN_Client="script")], [426] * 3)
+        self.assertEqual(Daemon.seen, [])
+        self.assertEqual(browser.ask("GET", "/root.crt").read().decode(), self.authority["root"])
+        self.assertEqual([program.status("PUT", "/v1/images/a", b"x"), self.laptop.status("GET", "/v1/status")], [200] * 2)
 
     def test_a_renewal_cuts_nothing_and_http_off_only_http(self) -> None:
         plain, old = Client(self.port, "pool.ppn", "127.0.0.3"), self.certificate()

@@ -195,8 +195,8 @@ Test(gate, the_session_that_was_idle_longest_gives_way, .init = be_owner)
 
 Test(gate, a_device_has_its_right_only_at_its_address_and_until_it_changes)
 {
-    struct web_visitor devices[] = {{"phone", "1", WEB_RIGHT_LOOK, {{1}}},
-                                    {"pc", "2", WEB_RIGHT_OPERATE, {{2}}}};
+    struct web_visitor devices[] = {{"phone", "1", WEB_RIGHT_LOOK, {{1}}, false},
+                                    {"pc", "2", WEB_RIGHT_OPERATE, {{2}}, false}};
     web_gate_add_host(&gate, "here:1");
     web_gate_set_devices(&gate, devices, 2);
     cr_expect_eq(ask("GET", "/", 0), 403, "the unused address is nobody's");
@@ -226,7 +226,7 @@ Test(gate, a_device_has_its_right_only_at_its_address_and_until_it_changes)
 
 Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
 {
-    const struct web_visitor phone = {"phone", "1", WEB_RIGHT_OWNER, {{1}}};
+    const struct web_visitor phone = {"phone", "1", WEB_RIGHT_OWNER, {{1}}, false};
     char header[64] = "Bearer ";
     struct web_request request = {"POST", "/v1/invites", "here:1", "https://here:1",
                                   header, {1},           true,     false};
@@ -246,7 +246,7 @@ Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
 
 Test(gate, a_person_needs_no_passkey_for_a_row_that_is_also_the_owners)
 {
-    const struct web_visitor hers = {"hers", "1", WEB_RIGHT_PERSON, {{1}}};
+    const struct web_visitor hers = {"hers", "1", WEB_RIGHT_PERSON, {{1}}, false};
     web_gate_add_host(&gate, "here:1");
     web_gate_set_devices(&gate, &hers, 1);
     source[0] = 1;
@@ -287,7 +287,7 @@ Test(gate, a_program_has_exactly_the_rights_of_its_devices_browser)
     source[0] = 1;
 
     for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OWNER; right++) {
-        web_gate_set_devices(&gate, &(struct web_visitor){"pc", "1", right, {{1}}}, 1);
+        web_gate_set_devices(&gate, &(struct web_visitor){"pc", "1", right, {{1}}, false}, 1);
         cr_assert(sign_in(0, false, 11));
         for (size_t i = 0; i < count; i++) {
             (void)snprintf(target, sizeof(target), "/v1/%s", routes[i].pattern);

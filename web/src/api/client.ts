@@ -37,6 +37,9 @@ export function toError(thrown: unknown): ApiError {
   return new ApiError("page", thrown instanceof Error ? thrown.message : String(thrown));
 }
 
+/** The status of a request that must use HTTPS. */
+export const UPGRADE_REQUIRED = 426;
+
 let token = "";
 let onRefused = (): void => undefined;
 
@@ -65,7 +68,7 @@ export function path(parts: TemplateStringsArray, ...values: (string | number)[]
 }
 
 function refusal(status: number, text: string): ApiError {
-  if (status === 401 && token !== "") onRefused();
+  if ((status === 401 || status === UPGRADE_REQUIRED) && token !== "") onRefused();
   try {
     return failed((JSON.parse(text) as { error: Failure }).error, status);
   } catch {

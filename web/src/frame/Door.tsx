@@ -37,8 +37,8 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
           Open https://pool.ppn
         </LinkButton>
         <p class="muted">
-          If your browser shows a warning, this device needs to trust the pool’s root certificate first. Ask the owner for the certificate’s
-          fingerprint, which is shown under Settings › HTTPS.
+          On a new device, or if your browser shows a warning, first follow the steps below to trust the pool’s root certificate. Its
+          fingerprint is shown under Settings › HTTPS on the owner’s devices, and by <code>ppn https</code> on a machine.
         </p>
         <Trust file="/root.crt" />
       </Door>

@@ -1,5 +1,5 @@
 // Signs in. A sign-in link contains a single-use code, and a device is identified by its address.
-import { request, setToken, toError } from "../api/client.ts";
+import { request, setToken, toError, UPGRADE_REQUIRED } from "../api/client.ts";
 import { Cell, useCell } from "../lib/cell.ts";
 
 /** The answer of /web/session, which is a route of ppn-web and not of the API. */
@@ -17,7 +17,6 @@ export type Login =
   | { state: "out"; why: "link" | "none" | "ended" | "offline" | "https"; message: string };
 
 const KEY = "ppn-token";
-const UPGRADE_REQUIRED = 426;
 
 export const login = new Cell<Login>({ state: "pending" });
 

@@ -35,8 +35,8 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
   const switchOff = (close: () => void) => (
     <FormDialog title="Turn off HTTP" action="Turn off" onClose={close} onSubmit={() => setHttp(false)}>
       <p>
-        The web UI will only be available at https://pool.ppn. Devices that open http://pool.ppn will see instructions for trusting the root
-        certificate.
+        Programs, and browsers that have not switched to HTTPS yet, will have to use https://pool.ppn. Devices that open http://pool.ppn
+        will see instructions for trusting the root certificate.
       </p>
     </FormDialog>
   );
@@ -74,7 +74,7 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
       <Card title="HTTPS" actions={actions}>
         <Facts
           rows={[
-            ["Web UI", state.http ? "https://pool.ppn and http://pool.ppn" : "Only https://pool.ppn"],
+            ["Web UI", state.http ? "https://pool.ppn. Programs can also use http://pool.ppn." : "Only https://pool.ppn"],
             ["Root certificate", root.name],
             ["SHA-256", fingerprint(root.sha256)],
             ["SHA-1", fingerprint(root.sha1)],
@@ -119,7 +119,7 @@ export function Https() {
       )}
       {data?.on === false && (
         <Empty icon="lock" title="Browsers mark the web UI and your VMs as “not secure”" actions={switchOn}>
-          With HTTPS on, the pool issues its own certificates for .ppn names. Your existing addresses keep working.
+          PPN turns HTTPS on once all of your machines are upgraded and running. The pool then issues its own certificates for .ppn names.
         </Empty>
       )}
     </Card>

@@ -32,6 +32,22 @@ export const NETWORK: Texts = {
     title: "{name} cannot renew certificates",
     says: "Unless one of PPN’s retries succeeds, browsers will warn about the web UI and your apps within a week.",
   },
+  "plain-http": {
+    title: "Some devices do not use HTTPS",
+    says: "On {devices}, follow the steps under Settings › HTTPS, and then open https://pool.ppn.",
+    more: "While a device’s tunnel is off, another network could impersonate the web UI and gain the device’s permission.",
+    cases: [
+      {
+        when: { is: ["reason", "untrusted-node"] },
+        says: "Remove {devices} and add them again through the VPN, because their current machine is not trusted with certificates.",
+      },
+      {
+        when: { is: ["reason", "no-root"] },
+        says: "Turn on HTTPS for {devices} now, or PPN will do so once all of your machines are upgraded and running.",
+      },
+      { when: { is: ["reason", "name-taken"] }, says: "Rename the VM or machine called “pool”, so that {devices} can use HTTPS." },
+    ],
+  },
   "no-vpn": {
     title: "{name} cannot serve the VPN",
     says: "Phones and laptops cannot connect to the pool through this machine.",
