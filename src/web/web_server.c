@@ -116,6 +116,14 @@ static void report_tls(const struct web_server *server, const struct web_visitor
         (void)!os_stream_write(server->table, ppn_slice(line, (size_t)size));
 }
 
+/* Some browsers let a script set User-Agent, but none lets it remove Accept-Encoding. */
+static bool is_from_ppn(const struct web_exchange *exchange)
+{
+    const char *agent = web_header(exchange, MHD_HTTP_HEADER_USER_AGENT);
+    return agent != NULL && strncmp(agent, "ppn/", strlen("ppn/")) == 0 &&
+           web_header(exchange, MHD_HTTP_HEADER_ACCEPT_ENCODING) == NULL;
+}
+
 static void begin(struct web_exchange *exchange, const char *method)
 {
     struct web_gate *gate = &exchange->server->gate;
@@ -125,6 +133,7 @@ static void begin(struct web_exchange *exchange, const char *method)
                                   .host = web_header(exchange, MHD_HTTP_HEADER_HOST),
                                   .tls = exchange->connection->tls,
                                   .names_client = web_header(exchange, "PPN-Client") != NULL,
+                                  .from_ppn = is_from_ppn(exchange),
                                   .origin = web_header(exchange, "Origin"),
                                   .authorization =
                                       web_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION)};

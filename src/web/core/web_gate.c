@@ -275,7 +275,8 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
     if (gate->tls_only && !request->tls && route.handler != WEB_HANDLER_FILE)
         return refuse(426, PPN_ERROR_UNAUTHORIZED,
                       "The owner has switched plain HTTP off. Open https://pool.ppn.");
-    bool from_browser = route.handler != WEB_HANDLER_FILE && (!program || request->origin != NULL);
+    bool from_browser = route.handler != WEB_HANDLER_FILE &&
+                        (!program || (request->origin != NULL && !request->from_ppn));
     if (from_browser && account->visitor.needs_tls && !request->tls)
         return refuse(426, PPN_ERROR_UNAUTHORIZED,
                       "This device's browser must use HTTPS. Open https://pool.ppn.");

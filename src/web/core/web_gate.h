@@ -85,6 +85,7 @@ struct web_request {
     uint8_t source[16];
     bool tls;
     bool names_client; /* it has the header PPN-Client */
+    bool from_ppn;     /* the program ppn sent it; unlike other programs, it sends an Origin */
 };
 
 struct web_verdict {

@@ -546,10 +546,13 @@ class DevicesWithTls(Devices):
         Daemon.seen.clear()
         self.assertEqual([browser.status("GET", "/v1/status"),
                           browser.status("POST", "/web/session", b"{}"),
-                          browser.status("POST", "/v1/vms/a/kill", b"{}", PPN_Client="script")], [426] * 3)
+                          browser.status("POST", "/v1/vms/a/kill", b"{}", PPN_Client="script"),
+                          browser.status("POST", "/v1/vms/a/kill", b"{}", PPN_Client="ppn", User_Agent="ppn/0.6.0",
+                                         Accept_Encoding="gzip")], [426] * 4)
         self.assertEqual(Daemon.seen, [])
         self.assertEqual(browser.ask("GET", "/root.crt").read().decode(), self.authority["root"])
-        self.assertEqual([program.status("PUT", "/v1/images/a", b"x"), self.laptop.status("GET", "/v1/status")], [200] * 2)
+        self.assertEqual(program.status("PUT", "/v1/images/a", b"x"), 200)
+        self.assertEqual(self.laptop.status("GET", "/v1/status"), 200)
 
     def test_a_renewal_cuts_nothing_and_http_off_only_http(self) -> None:
         plain, old = Client(self.port, "pool.ppn", "127.0.0.3"), self.certificate()

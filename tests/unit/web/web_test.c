@@ -108,8 +108,8 @@ static unsigned ask_as(const char *host, const char *origin, const char *method,
                        int token)
 {
     struct web_request request = {
-        method, target, host, origin, token != 0 ? text("Bearer ", token) : NULL,
-        {0},    false,  false};
+        method, target, host,  origin, token != 0 ? text("Bearer ", token) : NULL,
+        {0},    false,  false, false};
     memcpy(request.source, source, sizeof(source));
     return web_gate_decide(&gate, &request, now).status;
 }
@@ -228,8 +228,8 @@ Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
 {
     const struct web_visitor phone = {"phone", "1", WEB_RIGHT_OWNER, {{1}}, false};
     char header[64] = "Bearer ";
-    struct web_request request = {"POST", "/v1/invites", "here:1", "https://here:1",
-                                  header, {1},           true,     false};
+    struct web_request request = {"POST", "/v1/invites", "here:1", "https://here:1", header, {1},
+                                  true,   false,         false};
     web_gate_add_host(&gate, "here:1");
     web_gate_set_devices(&gate, &phone, 1);
     source[0] = 1;

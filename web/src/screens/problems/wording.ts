@@ -30,6 +30,7 @@ export const UNKNOWN: Partial<Record<string, string>> = {
   channel: "a channel",
   copy_node: "another machine",
   device: "the device",
+  devices: "the affected devices",
   domain: "a domain",
   endpoint: "the relay’s new address",
   folder: "PPN’s state directory",
