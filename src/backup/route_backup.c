@@ -425,9 +425,9 @@ static enum ppn_error check_host(const struct node_call *call, struct ppn_failur
     const struct arguments *arguments = call->arguments;
     const struct restic_location *location = &arguments->repo.location;
     struct restic_repository known;
-    bool is_new = arguments->create && node_repository_find_readable(call->flows->backups,
-                                                                     location->text, &known,
-                                                                     failure) != PPN_OK;
+    bool is_new =
+        arguments->create && node_repository_find_readable(call->flows->backups, location->text,
+                                                           &known, failure) != PPN_OK;
     sodium_memzero(&known, sizeof(known));
     return restic_location_check_host(location, is_new, failure);
 }

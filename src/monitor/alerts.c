@@ -159,6 +159,8 @@ static void step(void *context)
     alerts->health.repairs = vm_recent_repairs(alerts->flows->host, os_clock_wall());
     alerts->health.missing = missing_vms(alerts);
     node_health_measure(&alerts->health);
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++)
+        node_mail_password_withhold(alerts->flows, alerts->channels[i]);
     /* A healthy machine in a pool without a channel sends no reports, so that it opens no
      * connections. */
     if ((has_channel || alerts->health.had_trouble) && pool->phase == NODE_MEMBER &&

@@ -421,7 +421,8 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
     return PPN_OK;
 }
 
-bool node_shared_reencode(struct node_shared *shared, const char *name, const json_t *value)
+static bool reencode(struct node_shared *shared, const char *name, const json_t *value,
+                     bool withhold)
 {
     const struct node_pool *pool = shared->pool;
     const struct shared_row *had = find(shared, name);
@@ -432,7 +433,7 @@ bool node_shared_reencode(struct node_shared *shared, const char *name, const js
         return false;
 
     struct wire_shared record = {.revision = had->record.revision + 1,
-                                 .for_all = had->record.for_all,
+                                 .for_all = had->record.for_all && !withhold,
                                  .signer = pool->identity.id};
     memcpy(record.name, had->record.name, sizeof(record.name));
     /* The history stays the same, because this is not a change that could conflict with another. */
@@ -444,6 +445,16 @@ bool node_shared_reencode(struct node_shared *shared, const char *name, const js
     else
         write->own = row;
     return write != NULL;
+}
+
+bool node_shared_reencode(struct node_shared *shared, const char *name, const json_t *value)
+{
+    return reencode(shared, name, value, false);
+}
+
+bool node_shared_withhold(struct node_shared *shared, const char *name, const json_t *value)
+{
+    return reencode(shared, name, value, true);
 }
 
 bool node_shared_is_written(const struct node_shared *shared, const char *name)

@@ -110,6 +110,8 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
  * higher, so it loses against every change or removal that this node has not seen yet. Returns false
  * if it cannot be written now. */
 bool node_shared_reencode(struct node_shared *shared, const char *name, const json_t *value);
+/* The same, but the setting also becomes private. */
+bool node_shared_withhold(struct node_shared *shared, const char *name, const json_t *value);
 /* Whether this node's disk has the setting's current record, which may be a removal. */
 bool node_shared_is_written(const struct node_shared *shared, const char *name);
 /* Cancels the callbacks with this context. Their writes continue. */
