@@ -4690,6 +4690,9 @@ components:
         deletions: { type: array, items: { $ref: '#/components/schemas/BackupDeletion' } }
         may_expire: { type: boolean, description: "False if the pool's key does not have permission to delete backups, so that expiring them requires another key" }
         protection: { $ref: '#/components/schemas/BackupProtection' }
+        secrets_encrypted: { type: boolean, description: "Whether the pool stores the password and the credentials encrypted with the pool key" }
+        locked: { type: boolean, description: "Whether the machine that would open the destination does not have the key for them. For a folder that is its own machine, and otherwise the machine that answers" }
+        ssh_key_id: { type: string, description: "For SFTP, a hash that identifies the pool's SSH key" }
     BackupProtection:
       type: object
       description: Whether the pool could destroy the destination. See backups.md#protection

@@ -64,12 +64,12 @@ static void make_digest(const struct node_phrase_keys *current,
     ppn_hex(hash.bytes, sizeof(hash), digest);
 }
 
-/* Returns NULL unless the setting is about the boxes with this digest. */
+/* Returns NULL unless the setting is about the boxes with this digest. NULL matches any. */
 static const json_t *read_setting(const struct node_backups *backups, const char *name,
                                   const char *digest)
 {
     const json_t *value = node_shared_get(backups->shared, name);
-    return strcmp(ppn_json_text(value, "digest"), digest) == 0 ? value : NULL;
+    return digest == NULL || strcmp(ppn_json_text(value, "digest"), digest) == 0 ? value : NULL;
 }
 
 enum node_escrow_state node_escrow_state(const struct node_backups *backups,
@@ -84,7 +84,8 @@ enum node_escrow_state node_escrow_state(const struct node_backups *backups,
     char name[NAME_TEXT], digest[PPN_HEX_MAX];
     name_setting(repo, name);
     make_digest(current, repo, digest);
-    const json_t *setting = read_setting(backups, name, digest);
+    const json_t *setting =
+        read_setting(backups, name, restic_repository_is_locked(repo) ? NULL : digest);
     if (setting == NULL)
         return NODE_ESCROW_PENDING;
 
@@ -177,7 +178,8 @@ static void on_poll(void *context)
 
     uint32_t cursor = 0;
     while (escrow->job == NULL && node_repository_next(escrow->backups, &cursor, &repo))
-        store_if_due(escrow, &repo);
+        if (!restic_repository_is_locked(&repo))
+            store_if_due(escrow, &repo);
     sodium_memzero(&repo, sizeof(repo));
 }
 

@@ -15,6 +15,7 @@ struct node_backups {
     const struct node_flows *flows;
     struct node_shared *shared;
     struct node_restics *restics;
+    struct node_secrets *secrets;
     struct node_phrase *phrase;
     struct node_escrow *escrow;
     struct node_loss_watch *loss_watch;

@@ -11,6 +11,7 @@
 #include "backup/phrase.h"
 #include "backup/protection_record.h"
 #include "backup/restic.h"
+#include "backup/secrets.h"
 #include "backup/usb_client.h"
 #include "backup/view.h"
 #include "base/features.h"
@@ -21,7 +22,7 @@
 #include "node/pool/shared_settings.h"
 #include "os/os_file.h"
 
-#define PREFIX           "backup-place/"
+#define PREFIX           NODE_REPOSITORY_PREFIX
 #define TEMPORARY_FOLDER "selftest-backup"
 
 enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_REPOSITORY_KEY_TEXT };
@@ -40,7 +41,7 @@ static bool read_repository(const struct node_backups *backups, const json_t *va
                             struct restic_repository *repo)
 {
     struct node_member member;
-    if (!restic_repository_read(value, repo))
+    if (!node_secrets_read(backups, value, repo))
         return false;
     if (repo->location.kind == RESTIC_FOLDER &&
         node_member_by_name(backups->flows->pool, repo->location.host, &member))
@@ -70,6 +71,17 @@ json_t *node_repository_paths(const struct node_backups *backups, const char *ho
             (host == NULL || strcmp(repo.location.host, host) == 0))
             (void)json_object_set_new(paths, repo.location.path, json_true());
     return paths;
+}
+
+json_t *node_repository_json(const struct restic_repository *repo)
+{
+    static const char *const kinds[] = {"folder", "sftp", "s3", "smb"};
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    restic_repository_key(repo->location.text, key);
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s*}", "key", key, "location", repo->location.text,
+                     "restore_only", restic_repository_is_read_only(repo), "kind",
+                     kinds[repo->location.kind], "repository", repo->repository, "as_of",
+                     restic_location_is_view(&repo->location) ? repo->location.as_of : NULL);
 }
 
 static enum ppn_error find_only(const struct node_backups *backups, struct restic_repository *repo,
@@ -160,15 +172,16 @@ enum ppn_error node_repository_check_asker(const struct node_pool *pool,
                          "this on one of them; see {next}");
 }
 
-static enum ppn_error check_member(const struct node_pool *pool,
+static enum ppn_error check_rights(const struct node_pool *pool,
                                    const struct restic_repository *repo,
                                    const struct ppn_node_id *member, struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *name = node_member_name(pool, member, scratch);
     struct ppn_profile profile;
-    ppn_feature_set needed =
-        restic_repository_version(repo) > 1 ? PPN_FEATURE_BACKUP_REPOSITORIES : PPN_FEATURE_BACKUPS;
+    ppn_feature_set needed = repo->encrypted_by != NULL            ? PPN_FEATURE_BACKUP_SECRETS
+                             : restic_repository_version(repo) > 1 ? PPN_FEATURE_BACKUP_REPOSITORIES
+                                                                   : PPN_FEATURE_BACKUPS;
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_NODES),
                              "%s has not been heard from yet; try again when {next} shows it alive",
@@ -176,13 +189,62 @@ static enum ppn_error check_member(const struct node_pool *pool,
     if (!ppn_node_id_equal(member, &pool->identity.id) && (profile.features & needed) == 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
-                        ppn_feature_text(needed), name);
+                        repo->encrypted_by != NULL ? "read encrypted backup passwords"
+                                                   : ppn_feature_text(needed),
+                        name);
     if (!node_shared_trusted(pool, member))
         return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
                              "%s is rented or does not have the `operate` permission, so it may "
                              "not open backups; see {next}",
                              name);
     return node_repository_check_view(pool, &repo->location, member, failure);
+}
+
+/* Finds a live member that has the secrets of a repository on a server. */
+static bool find_unlocked(const struct node_pool *pool, const struct restic_repository *repo,
+                          struct ppn_node_id *found)
+{
+    struct node_member member;
+
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if ((ppn_node_id_equal(&member.id, &pool->identity.id) ||
+             node_member_alive(pool, &member.id)) &&
+            check_rights(pool, repo, &member.id, NULL) == PPN_OK &&
+            node_secrets_check_member(repo, &member.id, NULL) == PPN_OK) {
+            *found = member.id;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A locked member leaves a server to the others. If all are locked it keeps the work, so that the
+ * failures are reported. */
+static enum ppn_error check_member(const struct node_pool *pool,
+                                   const struct restic_repository *repo,
+                                   const struct ppn_node_id *member, struct ppn_failure *failure)
+{
+    struct ppn_node_id other;
+    enum ppn_error error = check_rights(pool, repo, member, failure);
+
+    return error == PPN_OK && repo->location.kind != RESTIC_FOLDER &&
+                   node_secrets_check_member(repo, member, NULL) != PPN_OK &&
+                   find_unlocked(pool, repo, &other)
+               ? node_secrets_check_member(repo, member, failure)
+               : error;
+}
+
+enum ppn_error node_repository_check_unlocked(const struct node_pool *pool,
+                                              const struct restic_repository *repo,
+                                              struct ppn_failure *failure)
+{
+    struct ppn_node_id runner = pool->identity.id;
+
+    if (repo->location.kind == RESTIC_FOLDER)
+        runner = repo->node;
+    else
+        (void)find_unlocked(pool, repo, &runner);
+    return node_secrets_check_member(repo, &runner, failure);
 }
 
 enum ppn_error node_repository_check_runner(const struct node_pool *pool,
@@ -246,6 +308,8 @@ enum ppn_error node_repository_runner(const struct node_pool *pool,
     } else if (preferred != NULL && node_member_alive(pool, preferred) &&
                node_repository_check_runner(pool, repo, preferred, NULL) == PPN_OK) {
         *runner = *preferred;
+    } else if (node_secrets_check_member(repo, runner, NULL) != PPN_OK) {
+        (void)find_unlocked(pool, repo, runner);
     }
     return node_repository_check_runner(pool, repo, runner, failure);
 }
@@ -261,6 +325,7 @@ struct node_repository_change {
     enum stage stage;
     bool create, created, temporary, ready;
     bool writes;                       /* it is added for backups, and not only for restores */
+    bool was_clear;                    /* the pool has stored its secrets unencrypted */
     bool generated;                    /* PPN has generated the password */
     char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
     unsigned spelling;                 /* the next variant of that password to try */
@@ -343,7 +408,10 @@ static enum ppn_error store(struct node_repository_change *change, enum stage st
         return node_view_store(change->backups, &change->repo, on_stored, change, failure);
     }
 
-    json_t *value = stage != FORGET ? restic_repository_json(&change->repo) : NULL;
+    json_t *value = stage != FORGET
+                        ? node_secrets_protect(change->backups, &change->repo, change->was_clear,
+                                               restic_repository_json(&change->repo))
+                        : NULL;
     if (value == NULL && stage != FORGET)
         return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
     change->stage = stage;
@@ -371,7 +439,7 @@ static bool take_known_password(struct node_repository_change *change)
     struct restic_repository other;
     while (change->repo.location.kind == RESTIC_FOLDER &&
            node_repository_next(change->backups, &change->known, &other)) {
-        if (other.location.kind == RESTIC_FOLDER &&
+        if (other.location.kind == RESTIC_FOLDER && !restic_repository_is_locked(&other) &&
             strcmp(other.location.path, change->repo.location.path) == 0) {
             memcpy(change->repo.password, other.password, sizeof(other.password));
             return true;
@@ -613,6 +681,24 @@ static bool find_stored(const struct node_backups *backups, const struct restic_
            read_repository(backups, node_shared_get(backups->shared, name), known);
 }
 
+/* A locked machine opens a destination as a new pool would: with the credentials in the request, and
+ * the password from the recovery sheet or from the escrow. */
+static enum ppn_error check_locked(const struct node_backups *backups,
+                                   const struct restic_repository *repo,
+                                   const struct restic_repository *known,
+                                   struct ppn_failure *failure)
+{
+    bool has_credentials = (repo->location.kind != RESTIC_S3 || repo->s3_secret[0] != '\0') &&
+                           (repo->location.kind != RESTIC_SMB || repo->smb_user[0] != '\0');
+    if (has_credentials && (repo->password[0] != '\0' || node_phrase_held(backups)))
+        return PPN_OK;
+
+    enum ppn_error error = node_secrets_need(backups, known, failure);
+    if (error == PPN_ERROR_UNREACHABLE && has_credentials)
+        failure->advice.cause = PPN_CAUSE_PASSWORD_NEEDED;
+    return error;
+}
+
 enum ppn_error node_repository_add(struct node_backups *backups,
                                    const struct restic_repository *repo, bool create,
                                    node_repository_fn *done, void *context,
@@ -627,6 +713,8 @@ enum ppn_error node_repository_add(struct node_backups *backups,
         return ppn_fail(failure, PPN_ERROR_READ_ONLY, RESTIC_VIEW_READ_ONLY, repo->location.text);
     bool stored = find_stored(backups, &repo->location, &known);
     bool ready = stored && known.repository[0] != '\0';
+    if (stored && check_locked(backups, repo, &known, failure) != PPN_OK)
+        return failure->code;
     if (!ready && !is_view && count_repositories(backups) >= NODE_REPOSITORIES_MAX)
         return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(FORGET_DESTINATION),
                              "the pool already has %d backup destinations: forget one with {next}",
@@ -645,12 +733,15 @@ enum ppn_error node_repository_add(struct node_backups *backups,
     change->repo.found_on_system_disk = stored && known.found_on_system_disk;
     memcpy(change->given, repo->password, sizeof(change->given));
     bool given = change->given[0] != '\0';
-    change->generated = !given && !stored;
+    bool has_password = stored && !restic_repository_is_locked(&known);
+    change->repo.encrypted_by = stored ? known.encrypted_by : NULL;
+    change->was_clear = stored && known.encrypted_by == NULL;
+    change->generated = !given && !has_password;
     change->created = !given && stored && !ready;
     change->repo.system_disk = repo->system_disk || (stored && known.system_disk);
     if (given)
         (void)next_spelling(change);
-    else if (stored)
+    else if (has_password)
         memcpy(change->repo.password, known.password, sizeof(known.password));
     else
         generate_password(change->repo.password);

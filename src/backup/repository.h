@@ -4,7 +4,7 @@
 /* The backup repositories that the pool knows. Users call them destinations, and the API calls them
  * "places". Each is a shared setting that only the owner's machines with `operate` receive, because
  * it opens the backups of all VMs. A struct restic_repository holds secrets, so only location.text
- * may be shown. */
+ * may be shown. On a locked machine they are missing (secrets.h), and a job gets them when it starts. */
 
 #include "backup/restic/restic_repository.h"
 #include "base/features.h"
@@ -31,6 +31,9 @@ bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
  * if `host` is NULL. */
 json_t *node_repository_paths(const struct node_backups *backups, const char *host);
 
+/* Describes the repository for the API, without its secrets. */
+json_t *node_repository_json(const struct restic_repository *repo);
+
 /* Returns UNAUTHORIZED for a member that is rented or does not have `operate`. */
 enum ppn_error node_repository_check_asker(const struct node_pool *pool,
                                            const struct ppn_node_id *asker,
@@ -47,6 +50,10 @@ enum ppn_error node_repository_check_runner(const struct node_pool *pool,
                                             const struct restic_repository *repo,
                                             const struct ppn_node_id *member,
                                             struct ppn_failure *failure) PPN_CHECK;
+/* Returns UNREACHABLE if the machines that could run restic for it are locked (secrets.h). */
+enum ppn_error node_repository_check_unlocked(const struct node_pool *pool,
+                                              const struct restic_repository *repo,
+                                              struct ppn_failure *failure) PPN_CHECK;
 /* Whether this machine is responsible for a job that only one machine in the pool does. That is the
  * live runner with the lowest ID that has the job's feature. */
 bool node_repository_is_first_runner(const struct node_pool *pool,

@@ -14,6 +14,7 @@
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
 #include "backup/restic/restic_pieces.h"
+#include "backup/secrets.h"
 #include "backup/suspicion.h"
 #include "base/advice_json.h"
 #include "base/json.h"
@@ -28,6 +29,7 @@
 enum {
     JOBS_MAX = 1024,
     PROGRESS_MS = 500,
+    KEY_POLL_MS = 100,
     OOM_SCORE = 900, /* the kernel kills restic before any guest */
     ANSWER_MAX = RESTIC_SNAPSHOTS_MAX * 2 * RESTIC_TAGS_TEXT
 };
@@ -356,8 +358,15 @@ static void start_queued(void *context)
     TAILQ_FOREACH (job, &restics->jobs, link) {
         if (job->remote != NULL || running[job->queue]++ >= running_max[job->queue])
             continue;
-        if (job->child == NULL &&
-            (check_deletion(job, &failure) != PPN_OK || spawn(job, &failure) != PPN_OK)) {
+        if (job->child != NULL)
+            continue;
+
+        enum ppn_error error = node_secrets_complete(
+            restics->flows->backups, json_object_get(job->order, "place"), &failure);
+        if (error == PPN_ERROR_BUSY) {
+            os_timer_after(&restics->timer, ppn_ms(KEY_POLL_MS));
+        } else if (error != PPN_OK || check_deletion(job, &failure) != PPN_OK ||
+                   spawn(job, &failure) != PPN_OK) {
             finish(job, NULL, &failure);
             return;
         }

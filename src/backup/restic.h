@@ -10,7 +10,7 @@
  * (remote_job.h).
  *
  *   failure       means
- *   UNREACHABLE   the repository is not mounted, switched off, or missing
+ *   UNREACHABLE   the repository is not mounted, switched off, or missing; or this machine is locked
  *   UNAUTHORIZED  the password or the keys are refused
  *   REFUSED       the server refuses for another reason, such as a cap on downloads
  *   READ_ONLY     the folder is read-only, or the S3 key may not delete

@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
 #include "backup/append_only.h"
 #include "backup/backup.h"
 #include "backup/deletion.h"
 #include "backup/escrow.h"
 #include "backup/loss_record.h"
 #include "backup/protection.h"
+#include "backup/secrets.h"
 #include "backup/verify_record.h"
 #include "backup/view.h"
 #include "base/selftest_id.h"
@@ -21,7 +21,6 @@
 #include "node/api/passkey_check.h"
 #include "node/api/remote.h"
 #include "node/membership/time.h"
-#include "node/pool/guest_range.h"
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
@@ -210,6 +209,7 @@ static void run_remote_job(const struct node_call *call)
     arguments->request.repo = &repo;
     if (!api_request_asker(call->request).local &&
         node_repository_find(call->flows->backups, arguments->text, &repo, &failure) == PPN_OK &&
+        node_secrets_check_home(&repo, &call->asker, &failure) == PPN_OK &&
         node_repository_check_runner(pool, &repo, &pool->identity.id, &failure) == PPN_OK)
         answer = node_remote_job_host_answer(node_backups_remote_jobs(call->flows->backups),
                                              &arguments->request, &failure);
@@ -323,17 +323,6 @@ const struct node_action node_action_backups = {
 
 /* ---- repositories ---- */
 
-static json_t *repo_json(const struct restic_repository *repo)
-{
-    static const char *const kinds[] = {"folder", "sftp", "s3", "smb"};
-    char key[RESTIC_REPOSITORY_KEY_TEXT];
-    restic_repository_key(repo->location.text, key);
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s*}", "key", key, "location", repo->location.text,
-                     "restore_only", restic_repository_is_read_only(repo), "kind",
-                     kinds[repo->location.kind], "repository", repo->repository, "as_of",
-                     restic_location_is_view(&repo->location) ? repo->location.as_of : NULL);
-}
-
 static json_t *with_verification(const struct node_backups *backups,
                                  const struct restic_repository *repo, json_t *shown)
 {
@@ -348,6 +337,20 @@ static json_t *with_verification(const struct node_backups *backups,
     return shown;
 }
 
+/* "locked" is about the machine that a request from this one would open the repository on. */
+static json_t *with_encryption(const struct node_pool *pool, const struct restic_repository *repo,
+                               json_t *shown)
+{
+    const struct ppn_node_id *opener =
+        repo->location.kind == RESTIC_FOLDER ? &repo->node : &pool->identity.id;
+
+    (void)json_object_update_new(
+        shown, json_pack("{s:b, s:b, s:s*}", "secrets_encrypted", repo->encrypted_by != NULL,
+                         "locked", node_secrets_check_member(repo, opener, NULL) != PPN_OK,
+                         "ssh_key_id", repo->ssh_key_id[0] != '\0' ? repo->ssh_key_id : NULL));
+    return shown;
+}
+
 static void run_repositories(const struct node_call *call)
 {
     struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
@@ -356,15 +359,15 @@ static void run_repositories(const struct node_call *call)
     json_t *list = json_array();
     for (uint32_t cursor = 0; node_repository_next(call->flows->backups, &cursor, repo);) {
         enum node_escrow_state escrow = node_escrow_state(call->flows->backups, repo, NULL);
-        json_t *entry = with_verification(call->flows->backups, repo, repo_json(repo));
+        json_t *entry = with_verification(call->flows->backups, repo, node_repository_json(repo));
         (void)json_object_set_new(entry, "phrase", json_string(node_escrow_state_name(escrow)));
         (void)json_object_set_new(entry, "loss", node_loss_json(call->flows->backups, repo));
-        (void)json_array_append_new(list, entry);
+        (void)json_array_append_new(list, with_encryption(call->flows->pool, repo, entry));
     }
 
     json_t *views = json_array();
     for (uint32_t cursor = 0; node_view_next(call->flows->backups, &cursor, repo);)
-        (void)json_array_append_new(views, repo_json(repo));
+        (void)json_array_append_new(views, node_repository_json(repo));
     api_reply_json(call->request, json_pack("{s:s, s:o, s:o}", "node", call->flows->pool->name,
                                             "places", list, "views", views));
 }
@@ -396,8 +399,8 @@ static void on_changed(void *context, const struct restic_repository *repo, bool
     else if (repo == NULL)
         api_reply_json(context, json_object());
     else
-        api_reply_json(context,
-                       json_pack("{s:o, s:b}", "place", repo_json(repo), "created", created));
+        api_reply_json(context, json_pack("{s:o, s:b}", "place", node_repository_json(repo),
+                                          "created", created));
 }
 
 /* A view of the future would change while it is read. The server's clock may be slightly ahead. */
@@ -486,29 +489,3 @@ static void run_forget(const struct node_call *call)
 
 const struct node_action node_action_repository_forget = {
     .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_forget};
-
-/* This is the only route whose answer contains the repository's secrets. */
-static void run_key(const struct node_call *call)
-{
-    struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
-    struct ppn_failure failure;
-    if (node_repository_find(call->flows->backups, api_request_segment(call->request, 0), repo,
-                             &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
-    const struct node_pool *pool = call->flows->pool;
-    const struct admission_range range = admission_guest_range(pool->log);
-    char id[PPN_HEX_MAX], range_text[NODE_RANGE_TEXT];
-    ppn_hex(pool->network.bytes, sizeof(pool->network.bytes), id);
-    node_guest_range_text(&range, range_text);
-    api_reply_json(call->request,
-                   json_pack("{s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool_id", id,
-                             "guest_range", range_text, "pool", call->flows->pool->network_name,
-                             "place", repo_json(repo), "password", repo->password, "s3_key_id",
-                             repo->s3_key_id, "s3_secret", repo->s3_secret, "s3_region",
-                             repo->s3_region, "ca", repo->ca));
-}
-
-const struct node_action node_action_repository_key = {
-    .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_key};

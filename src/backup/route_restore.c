@@ -12,6 +12,7 @@
 #include "backup/restic/restic_pieces.h"
 #include "backup/restore.h"
 #include "backup/restore_cache.h"
+#include "backup/secrets.h"
 #include "base/features.h"
 #include "base/json.h"
 #include "base/mac.h"
@@ -401,6 +402,8 @@ static void run_restore(const struct node_call *call)
     if (error == PPN_OK)
         error =
             node_repository_find_readable(call->flows->backups, arguments->repo, &repo, &failure);
+    if (error == PPN_OK)
+        error = node_secrets_check_home(&repo, &call->asker, &failure);
     if (error == PPN_OK)
         error = node_repository_check_reader(pool, &repo, &pool->identity.id, &failure);
     if (error != PPN_OK)

@@ -9,6 +9,7 @@
 #include "backup/hold.h"
 #include "backup/pin.h"
 #include "backup/schedule_state.h"
+#include "backup/secrets.h"
 #include "backup/usb_client.h"
 #include "backup/verify.h"
 #include "backup/verify_record.h"
@@ -419,10 +420,11 @@ static bool is_runner(const struct node_schedule *schedule)
 static void work(struct node_schedule *schedule)
 {
     bool is_first = schedule == schedule->first;
-    uint64_t arrivals = node_usb_arrivals(schedule->backups->usb);
+    uint64_t arrivals =
+        node_usb_arrivals(schedule->backups->usb) + node_secrets_unlocks(schedule->backups);
     if (!schedule->on || !may_work(schedule))
         return;
-    /* The disk that was missing may just have been plugged in. */
+    /* The disk that was missing may just have been plugged in, or this machine unlocked. */
     if (arrivals != schedule->usb_arrivals)
         forget_failures(schedule);
     schedule->usb_arrivals = arrivals;

@@ -10,6 +10,7 @@
 #include "backup/phrase.h"
 #include "backup/protection.h"
 #include "backup/restore_cache.h"
+#include "backup/secrets.h"
 #include "backup/usb_client.h"
 
 /* A sync of the USB mounts would unmount the disk of a destination that is just being added. */
@@ -29,6 +30,7 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
 
     backups->flows = flows;
     backups->shared = shared;
+    backups->secrets = node_secrets_open(backups);
     backups->restics = node_restics_open(backups->flows);
     backups->phrase = node_phrase_open(flows);
     backups->escrow = node_escrow_open(backups);
@@ -41,7 +43,8 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
 
     if (backups->restore_cache == NULL || backups->restics == NULL || backups->sources == NULL ||
         backups->remote_jobs == NULL || backups->usb == NULL || backups->phrase == NULL ||
-        backups->escrow == NULL || backups->loss_watch == NULL || backups->protection == NULL) {
+        backups->escrow == NULL || backups->loss_watch == NULL || backups->protection == NULL ||
+        backups->secrets == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -65,6 +68,7 @@ void node_backups_close(struct node_backups *backups)
     node_loss_watch_close(backups->loss_watch);
     node_restics_close(backups->restics);
     node_backup_sources_close(backups->sources);
+    node_secrets_close(backups->secrets);
     free(backups);
 }
 

@@ -8,12 +8,13 @@
 
 #include "backup/flow.h"
 #include "backup/pin.h"
+#include "backup/secrets.h"
 #include "base/json.h"
 #include "base/step.h"
 #include "node/membership/time.h"
 
 /* The settings are numbered slots, because the pool never frees the name of a removed setting. */
-#define PREFIX "backup-view/"
+#define PREFIX NODE_VIEW_PREFIX
 
 enum { NAME_TEXT = sizeof(PREFIX "4294967295"), DAY_MS = 86400 * 1000 };
 
@@ -41,7 +42,8 @@ bool node_view_next(const struct node_backups *backups, uint32_t *cursor,
     struct node_shared_entry entry;
 
     while (node_shared_next(backups->shared, PREFIX, cursor, &entry))
-        if (restic_repository_read(entry.value, view) && restic_location_is_view(&view->location))
+        if (node_secrets_read(backups, entry.value, view) &&
+            restic_location_is_view(&view->location))
             return true;
     return false;
 }
@@ -72,7 +74,7 @@ bool node_view_latest(const struct node_backups *backups, const struct restic_lo
         if (is_view_of(entry.value, destination) && opened_ms(entry.value) >= opened_ms(latest))
             latest = entry.value;
 
-    return restic_repository_read(latest, known);
+    return node_secrets_read(backups, latest, known);
 }
 
 /* Prefers the view's own slot, then a free one, then the oldest. The search starts at a slot that
@@ -110,7 +112,8 @@ enum ppn_error node_view_store(struct node_backups *backups, const struct restic
                              NODE_VIEWS_MAX);
 
     json_auto_t *value = restic_repository_json(view);
-    if (!ppn_json_put(value, "opened_unix_ms", json_integer(now_ms(backups))))
+    if (!ppn_json_put(value, "opened_unix_ms", json_integer(now_ms(backups))) ||
+        (value = node_secrets_protect(backups, view, false, value)) == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_shared_set(backups->shared, name, value, NODE_SHARED_PRIVATE, done, context,
                            failure);

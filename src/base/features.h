@@ -99,6 +99,7 @@ enum { PPN_FEATURES_MAX = 127 }; /* the bits that a profile carries (wire/facts.
 #define PPN_FEATURE_BACKUP_VIEWS        PPN_FEATURE_SELFTEST            /* it reads --as-of, and announces the backups that it expires */
 #define PPN_FEATURE_VPN_RELAY           PPN_FEATURE_SCRUB               /* it relays the VPN, or serves it through a relay */
 #define PPN_FEATURE_VLAN_TAGS           PPN_FEATURE_ROUTERS             /* it drops a guest's own VLAN tags */
+#define PPN_FEATURE_BACKUP_SECRETS      PPN_FEATURE_ROUTERS             /* it reads encrypted backup passwords */
 /* clang-format on */
 
 /* A node must have these even to store a replica or a backup of a VM that needs them. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "node/pool/old_identity.h"
 #include "os/os_file.h"
 #include "store/store_legacy.h"
 #include "vm/core/vm.h"

@@ -10,9 +10,6 @@
 #include "vm/core/vm_msg.h"
 #include "wire/stored.h"
 
-/* followed by a number: a folder in the state directory */
-#define NODE_OLD_IDENTITY "old-identity-"
-
 /* Converts a VM record of 0.1.0 into a valid current one. Returns CORRUPT for any other input.
  * Pure. */
 enum ppn_error node_migrate_record(struct ppn_slice bytes, struct vm_record *record) PPN_CHECK;

@@ -8,8 +8,9 @@
 
 #include "base/log.h"
 #include "daemon/migrate.h"
-#include "node/pool/settings.h"
 #include "daemon/rejoin_internal.h"
+#include "node/pool/old_identity.h"
+#include "node/pool/settings.h"
 #include "os/os_file.h"
 #include "store/store.h"
 #include "store/store_reserve.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "backup/repository.h"
+#include "backup/secrets.h"
 #include "base/arch.h"
 #include "base/step.h"
 #include "encryption/keys/keys.h"
@@ -176,6 +177,8 @@ static void run_backup(const struct node_call *call)
     if (error == PPN_OK)
         error = node_repository_find_readable(
             call->flows->backups, destination != NULL ? destination : "", &repo, &failure);
+    if (error == PPN_OK)
+        error = node_secrets_check_home(&repo, &call->asker, &failure);
     if (error == PPN_OK)
         error = choose_runner(call, &repo, &runner, &failure);
     if (error == PPN_OK)

@@ -4,6 +4,7 @@
 #include "backup/deletion.h"
 #include "backup/loss_record.h"
 #include "backup/protection_record.h"
+#include "backup/secrets.h"
 #include "backup/verify_record.h"
 #include "problem/core/evaluate_destination.h"
 #include "problem/parts.h"
@@ -69,6 +70,27 @@ static void evaluate_protection(const struct node_backups *backups, const struct
                                                              .failing_unix_ms = trend.failing_ms});
 }
 
+static void evaluate_lock(const struct node_flows *flows, const struct problem_pool *pool,
+                          const struct restic_repository *repo, struct problem_list *list)
+{
+    struct ppn_failure why;
+
+    if (node_repository_check_unlocked(flows->pool, repo, &why) != PPN_OK)
+        problem_evaluate_locked(list, &pool->subject, repo->location.text, &why);
+}
+
+static void evaluate_secrets(const struct node_flows *flows, const struct problem_pool *pool,
+                             struct problem_list *list)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_node_id member;
+    enum backup_secrets_obstacle obstacle = node_secrets_exposure(flows->backups, &member);
+
+    if (obstacle != BACKUP_SECRETS_NO_OBSTACLE)
+        problem_evaluate_secrets(list, &pool->subject, obstacle,
+                                 node_member_name(flows->pool, &member, scratch));
+}
+
 void node_problems_find_in_destinations(const struct node_flows *flows, struct problem_pool *pool,
                                         struct problem_list *list)
 {
@@ -84,5 +106,8 @@ void node_problems_find_in_destinations(const struct node_flows *flows, struct p
         evaluate_loss(flows->backups, pool, &repo, list);
     for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);)
         evaluate_protection(flows->backups, pool, &repo, list);
+    for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);)
+        evaluate_lock(flows, pool, &repo, list);
+    evaluate_secrets(flows, pool, list);
     sodium_memzero(&repo, sizeof(repo));
 }

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "os/os_file.h"
+#include "store/store_erase.h"
 #include "store/store_format.h"
 #include "store/store_reserve.h"
 #include "store/store_value.h"
@@ -244,6 +245,15 @@ void store_commit(struct store *store, struct store_batch *batch, store_done_fn 
     if (error != PPN_OK)
         store_batch_free(&job->batch);
     job->error = error;
+    store_writer_submit(store->writer, job);
+}
+
+void store_erase_old_values(struct store *store, store_done_fn *done, void *context)
+{
+    struct store_job *job = calloc(1, sizeof *job);
+    PPN_ASSERT(job != NULL);
+    *job = (struct store_job){.rebuilds = true, .done = done, .context = context};
+    store_batch_init(&job->batch);
     store_writer_submit(store->writer, job);
 }
 

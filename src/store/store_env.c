@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/step.h"
+#include "os/os_erase.h"
 #include "os/os_file.h"
 #include "store/store_check.h"
 #include "store/store_value.h"
@@ -115,12 +116,36 @@ static enum ppn_error make_file(const char *directory, const char *path,
                                : open_failure(path, code, failure);
 }
 
+/* The caller closes the environment, also after an error. */
+static int open_env(struct store_env *env, const char *path, unsigned flags, uint64_t max_bytes)
+{
+    int dead;
+    int code = mdb_env_create(&env->env);
+    if (code != MDB_SUCCESS)
+        return code;
+    mdb_env_set_maxdbs(env->env, STORE_TABLE_COUNT);
+    mdb_env_set_maxreaders(env->env, READERS_MAX);
+    code = mdb_env_set_mapsize(env->env, max_bytes);
+    /* No thread-local readers: a read belongs to its transaction. No read-ahead: it would only pull
+     * a large file into a small daemon's memory. */
+    flags |= MDB_NOTLS | MDB_NORDAHEAD;
+    /* A power cut may then undo the last commit, but leaves the file intact. MDB_NOSYNC could lose
+     * the whole view, and with it the endpoints of the members and the VMs of dead ones. */
+    if (!env->durable)
+        flags |= MDB_NOMETASYNC;
+    if (code == MDB_SUCCESS)
+        code = mdb_env_open(env->env, path, flags, 0600);
+    if (code == MDB_SUCCESS)
+        code = mdb_reader_check(env->env, &dead); /* frees the reader slots of a killed daemon */
+    return code == MDB_SUCCESS ? open_tables(env) : code;
+}
+
 enum ppn_error store_env_open(struct store_env *env, const char *directory, bool durable,
                               uint64_t max_bytes, struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
-    int dead;
-    *env = (struct store_env){.durable = durable};
+    *env =
+        (struct store_env){.durable = durable, .reading = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP};
     enum ppn_error error = os_directory_make(directory, 0700, failure);
     if (error == PPN_OK)
         error = os_path_join(path, sizeof path, directory, "data.mdb");
@@ -130,25 +155,7 @@ enum ppn_error store_env_open(struct store_env *env, const char *directory, bool
         error = store_check(directory, durable, max_bytes, failure);
     if (error != PPN_OK)
         return error;
-    int code = mdb_env_create(&env->env);
-    if (code != MDB_SUCCESS)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no memory for the store");
-    mdb_env_set_maxdbs(env->env, STORE_TABLE_COUNT);
-    mdb_env_set_maxreaders(env->env, READERS_MAX);
-    code = mdb_env_set_mapsize(env->env, max_bytes);
-    /* No thread-local readers: a read belongs to its transaction. No read-ahead: it would only pull
-     * a large file into a small daemon's memory. */
-    unsigned flags = MDB_NOTLS | MDB_NORDAHEAD;
-    /* A power cut may then undo the last commit, but leaves the file intact. MDB_NOSYNC could lose
-     * the whole view, and with it the endpoints of the members and the VMs of dead ones. */
-    if (!durable)
-        flags |= MDB_NOMETASYNC;
-    if (code == MDB_SUCCESS)
-        code = mdb_env_open(env->env, directory, flags, 0600);
-    if (code == MDB_SUCCESS)
-        code = mdb_reader_check(env->env, &dead); /* frees the reader slots of a killed daemon */
-    if (code == MDB_SUCCESS)
-        code = open_tables(env);
+    int code = open_env(env, directory, 0, max_bytes);
     if (code == MDB_SUCCESS)
         return PPN_OK;
     store_env_close(env);
@@ -195,13 +202,131 @@ enum ppn_error store_env_commit(struct store_env *env, const struct store_batch 
     return from_lmdb(code);
 }
 
+/* ---- rebuilding ---- */
+
+/* Values are copied one by one. mdb_env_copy copies whole pages, whose unused parts keep old
+ * values. */
+static int copy_table(MDB_txn *from, MDB_dbi source, MDB_txn *to, MDB_dbi target)
+{
+    MDB_cursor *cursor;
+    MDB_val key, value;
+    int code = mdb_cursor_open(from, source, &cursor);
+    if (code != MDB_SUCCESS)
+        return code;
+
+    while (code == MDB_SUCCESS &&
+           (code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == MDB_SUCCESS)
+        code = mdb_put(to, target, &key, &value, MDB_APPEND);
+    mdb_cursor_close(cursor);
+    return code == MDB_NOTFOUND ? MDB_SUCCESS : code;
+}
+
+static int copy_tables(const struct store_env *env, const struct store_env *fresh)
+{
+    MDB_txn *from, *to = NULL;
+    int code = mdb_txn_begin(env->env, NULL, MDB_RDONLY, &from);
+    if (code != MDB_SUCCESS)
+        return code;
+
+    code = mdb_txn_begin(fresh->env, NULL, 0, &to);
+    for (int table = 0; table < STORE_TABLE_COUNT && code == MDB_SUCCESS; table++)
+        if (store_table_durable((enum store_table)table) == env->durable)
+            code = copy_table(from, env->tables[table], to, fresh->tables[table]);
+    if (code == MDB_SUCCESS)
+        code = mdb_txn_commit(to);
+    else if (to != NULL)
+        mdb_txn_abort(to);
+    mdb_txn_abort(from);
+    return code;
+}
+
+struct rebuild_paths {
+    char current[OS_PATH_MAX], fresh[OS_PATH_MAX], lock[OS_PATH_MAX], old[OS_PATH_MAX];
+};
+
+/* The new file stays open while it is renamed, so nothing can fail after that. The old file gets a
+ * second name first, so that the next rebuild still finds it after a crash. */
+static enum ppn_error replace_file(struct store_env *env, const struct rebuild_paths *paths)
+{
+    struct store_env fresh = {.durable = env->durable};
+    MDB_envinfo info;
+    int code = mdb_env_info(env->env, &info);
+    if (code == MDB_SUCCESS)
+        code = open_env(&fresh, paths->fresh, MDB_NOSUBDIR, info.me_mapsize);
+    (void)unlink(paths->lock);
+    if (code == MDB_SUCCESS)
+        code = copy_tables(env, &fresh);
+    if (code == MDB_SUCCESS &&
+        (link(paths->current, paths->old) != 0 || rename(paths->fresh, paths->current) != 0))
+        code = errno;
+
+    if (code == MDB_SUCCESS) {
+        MDB_env *old = env->env;
+        pthread_mutex_lock(&env->reading);
+        env->env = fresh.env;
+        memcpy(env->tables, fresh.tables, sizeof(env->tables));
+        pthread_mutex_unlock(&env->reading);
+        fresh.env = old;
+    }
+    store_env_close(&fresh);
+    return from_lmdb(code);
+}
+
+/* If the rename has not happened, `old` is another link to the current file, and is only deleted. */
+static enum ppn_error erase_others(const struct rebuild_paths *paths)
+{
+    enum ppn_error error = os_erase_file(paths->fresh, NULL);
+    return error == PPN_OK ? os_erase_file(paths->old, NULL) : error;
+}
+
+enum ppn_error store_env_rebuild(struct store_env *env, const char *directory, bool *uncertain)
+{
+    struct rebuild_paths paths;
+    if (os_path_join(paths.current, OS_PATH_MAX, directory, "data.mdb") != PPN_OK ||
+        os_path_join(paths.fresh, OS_PATH_MAX, directory, "data.mdb.new") != PPN_OK ||
+        os_path_join(paths.lock, OS_PATH_MAX, directory, "data.mdb.new-lock") != PPN_OK ||
+        os_path_join(paths.old, OS_PATH_MAX, directory, "data.mdb.old") != PPN_OK)
+        return PPN_ERROR_TOO_BIG;
+
+    /* A rename must be durable before the file that it has replaced is overwritten. */
+    enum ppn_error error = os_directory_sync(directory, NULL);
+    if (error == PPN_OK)
+        error = erase_others(&paths);
+    if (error != PPN_OK)
+        return error;
+
+    error = replace_file(env, &paths);
+    *uncertain = error == PPN_OK && os_directory_sync(directory, NULL) != PPN_OK;
+    if (*uncertain)
+        return PPN_ERROR_IO;
+    enum ppn_error erased = erase_others(&paths);
+    return error != PPN_OK ? error : erased;
+}
+
+/* ---- reading ---- */
+
+static int begin_read(struct store_env *env, MDB_txn **txn)
+{
+    pthread_mutex_lock(&env->reading);
+    int code = mdb_txn_begin(env->env, NULL, MDB_RDONLY, txn);
+    if (code != MDB_SUCCESS)
+        pthread_mutex_unlock(&env->reading);
+    return code;
+}
+
+static void end_read(struct store_env *env, MDB_txn *txn)
+{
+    mdb_txn_abort(txn);
+    pthread_mutex_unlock(&env->reading);
+}
+
 enum ppn_error store_env_get(struct store_env *env, enum store_table table, struct ppn_slice key,
                              store_value_fn *fn, void *context)
 {
     MDB_txn *txn;
     MDB_val name = to_val(key), sealed;
     struct ppn_slice value;
-    int code = mdb_txn_begin(env->env, NULL, MDB_RDONLY, &txn);
+    int code = begin_read(env, &txn);
     if (code != MDB_SUCCESS)
         return from_lmdb(code);
     code = mdb_get(txn, env->tables[table], &name, &sealed);
@@ -210,7 +335,7 @@ enum ppn_error store_env_get(struct store_env *env, enum store_table table, stru
         error = store_value_open(store_table_name(table), key, from_val(&sealed), &value);
     if (error == PPN_OK)
         fn(context, value);
-    mdb_txn_abort(txn);
+    end_read(env, txn);
     return error;
 }
 
@@ -227,12 +352,12 @@ enum ppn_error store_env_scan(struct store_env *env, enum store_table table,
     MDB_txn *txn;
     MDB_cursor *cursor;
     MDB_val key = to_val(prefix), sealed;
-    int code = mdb_txn_begin(env->env, NULL, MDB_RDONLY, &txn);
+    int code = begin_read(env, &txn);
     if (code != MDB_SUCCESS)
         return from_lmdb(code);
     code = mdb_cursor_open(txn, env->tables[table], &cursor);
     if (code != MDB_SUCCESS) {
-        mdb_txn_abort(txn);
+        end_read(env, txn);
         return from_lmdb(code);
     }
     code = mdb_cursor_get(cursor, &key, &sealed, prefix.size > 0 ? MDB_SET_RANGE : MDB_FIRST);
@@ -246,15 +371,16 @@ enum ppn_error store_env_scan(struct store_env *env, enum store_table table,
         code = mdb_cursor_get(cursor, &key, &sealed, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
-    mdb_txn_abort(txn);
+    end_read(env, txn);
     return code == MDB_NOTFOUND ? PPN_OK : from_lmdb(code);
 }
 
-uint64_t store_env_bytes(const struct store_env *env)
+uint64_t store_env_bytes(struct store_env *env)
 {
     MDB_envinfo info;
     MDB_stat stat;
-    if (mdb_env_info(env->env, &info) != 0 || mdb_env_stat(env->env, &stat) != 0)
-        return 0;
-    return ((uint64_t)info.me_last_pgno + 1) * stat.ms_psize;
+    pthread_mutex_lock(&env->reading);
+    bool known = mdb_env_info(env->env, &info) == 0 && mdb_env_stat(env->env, &stat) == 0;
+    pthread_mutex_unlock(&env->reading);
+    return known ? ((uint64_t)info.me_last_pgno + 1) * stat.ms_psize : 0;
 }

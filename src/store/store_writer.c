@@ -114,8 +114,31 @@ static enum ppn_error commit(struct store_writer *writer, struct store_job *cons
     return error;
 }
 
+/* A rebuild never takes the reserve. Its errors leave the store as it was, so they are not reported
+ * as the fatal IO, unless later commits could be lost. */
+static enum ppn_error rebuild(struct store_writer *writer)
+{
+    struct store_env *env = writer->config.durable;
+    char directory[OS_PATH_MAX];
+    if (writer->broken)
+        return PPN_ERROR_IO;
+    if (disk_is_full(writer, store_env_bytes(env)))
+        return PPN_ERROR_NO_SPACE;
+
+    enum ppn_error error =
+        os_path_join(directory, sizeof(directory), writer->config.directory, "durable");
+    if (error == PPN_OK)
+        error = store_env_rebuild(env, directory, &writer->broken);
+    return error == PPN_ERROR_IO && !writer->broken ? PPN_ERROR_CORRUPT : error;
+}
+
 static void commit_group(struct store_writer *writer, struct store_job *const *jobs, uint32_t count)
 {
+    if (jobs[0]->rebuilds) {
+        jobs[0]->error = rebuild(writer);
+        return;
+    }
+
     enum ppn_error error = commit(writer, jobs, count);
     bool alone = count > 1 && (error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_NO_MEMORY);
     for (uint32_t i = 0; i < count; i++)
@@ -123,12 +146,17 @@ static void commit_group(struct store_writer *writer, struct store_job *const *j
             jobs[i]->error = alone ? commit(writer, &jobs[i], 1) : error;
 }
 
+static bool may_share_commit(const struct store_job *one, const struct store_job *other)
+{
+    return one->view == other->view && !one->rebuilds && !other->rebuilds;
+}
+
 /* Takes jobs of one environment from the front. */
 static uint32_t take_group(struct store_writer *writer, struct store_job **jobs)
 {
     uint32_t count = 0;
     while (count < GROUP_MAX && writer->waiting.first &&
-           (count == 0 || writer->waiting.first->view == jobs[0]->view))
+           (count == 0 || may_share_commit(writer->waiting.first, jobs[0])))
         jobs[count++] = pop(&writer->waiting);
     return count;
 }

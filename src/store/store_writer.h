@@ -14,6 +14,7 @@ struct store_job {
     struct store_job *next;
     struct store_batch batch;
     bool view;
+    bool rebuilds; /* see store_erase.h; its batch is empty */
     /* if set at submission, the job is refused: its batch is empty, and it is only reported */
     enum ppn_error error;
     bool finished; /* under the writer's lock */

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/restic/restic_pieces.h"
@@ -18,6 +20,7 @@
 enum {
     FD_WORK = 3, /* as in RESTIC_WORK */
     FD_FOLDER = 4,
+    FD_SSH_KEY = 3, /* in the key's holder */
     QUICK_S = 5 * 60,
     LOCK_PAUSE_S = 10,
     LOCK_TRIES = 200, /* restic treats another machine's lock as stale after 30 minutes */
@@ -152,6 +155,27 @@ static void fill_environment(const struct restic_repository *repo, struct enviro
     set(environment, "GOMEMLIMIT", "384MiB");
 }
 
+static pid_t ssh_key_holder;
+
+/* ssh reads its key from a path, and closes all descriptors that it inherits. It cannot open this
+ * process's through /proc either, because this one is hardened. So an idle child holds the file. */
+bool restic_child_hold_ssh_key(const char *key)
+{
+    int fd = memfd_create("ssh-key", MFD_CLOEXEC);
+    struct os_child_config holder = {.argv = (const char *const[]){"sleep", "infinity", NULL},
+                                     .fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO},
+                                             {OS_CHILD_DEV_NULL, STDOUT_FILENO},
+                                             {OS_CHILD_DEV_NULL, STDERR_FILENO},
+                                             {fd, FD_SSH_KEY}},
+                                     .fd_count = 4,
+                                     .ends_with_us = true};
+
+    if (fd >= 0 && fchmod(fd, 0600) == 0 && dprintf(fd, "%s\n", key) > 0)
+        ssh_key_holder = os_child_start(&holder, NULL);
+    os_close(&fd);
+    return ssh_key_holder > 0;
+}
+
 /* ssh closes all descriptors, so it finds its files from the current folder. restic splits the
  * command at blanks and at backslashes, except between quotes. */
 static void ssh_command(const struct restic_location *location, const char *up,
@@ -161,12 +185,13 @@ static void ssh_command(const struct restic_location *location, const char *up,
     ssh_log_path(up, log);
     (void)snprintf(option, VARIABLE_MAX,
                    SSH_OPTION
-                   "ssh -F none -E %s -i %sssh-key -oIdentitiesOnly=yes "
+                   "ssh -F none -E %s -i /proc/%d/fd/%d -oIdentitiesOnly=yes "
                    "-oBatchMode=yes -oUserKnownHostsFile=%sknown-hosts -oGlobalKnownHostsFile=none "
                    "-oHostKeyAlias=server -oStrictHostKeyChecking=yes -oUpdateHostKeys=no "
                    "-oConnectTimeout=20 -oServerAliveInterval=15 -oServerAliveCountMax=8 "
                    "-p %u -l '%s' %s -s sftp",
-                   log, up, up, (unsigned)location->port, location->user, location->host);
+                   log, (int)ssh_key_holder, FD_SSH_KEY, up, (unsigned)location->port,
+                   location->user, location->host);
 }
 
 /* Logs in again to capture what the account prints instead of speaking SFTP; restic hides that. */

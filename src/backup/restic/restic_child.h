@@ -66,3 +66,7 @@ enum ppn_error restic_local_failure(struct restic_job *job, const char *what);
 uint64_t restic_spare_bytes(const struct restic_job *job, enum ppn_work work);
 /* How the disk that a fetch writes uses space. */
 struct os_space_use restic_fetch_use(const struct restic_job *job);
+
+/* Gives this job's ssh its private key, without writing that to a disk. Call it once, after root
+ * privileges have been dropped. */
+bool restic_child_hold_ssh_key(const char *key);

@@ -237,7 +237,7 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
     if (repo->ca[0] != '\0' && !keep_file("ca.pem", "", repo->ca))
         return restic_local_failure(job, PREPARE);
     if (repo->location.kind == RESTIC_SFTP &&
-        (!keep_file("ssh-key", "", repo->ssh_key) ||
+        (!restic_child_hold_ssh_key(repo->ssh_key) ||
          !keep_file("known-hosts", "server ", repo->host_key)))
         return restic_local_failure(job, PREPARE);
     if (repo->location.kind == RESTIC_SMB && restic_child_obscure(job) != PPN_OK)

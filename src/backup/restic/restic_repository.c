@@ -36,6 +36,8 @@ json_t *restic_repository_json(const struct restic_repository *repo)
                   repo->location.text, "node", node, "system_disk", repo->system_disk);
     if (repo->found_on_system_disk)
         (void)json_object_set_new(object, "found_on_system_disk", json_true());
+    if (restic_repository_is_locked(repo))
+        (void)json_object_set_new(object, "locked", json_true());
     for (size_t i = 0; object != NULL && i < TEXTS; i++) {
         const char *text = (const char *)repo + texts[i].offset;
         if (text[0] != '\0' && json_object_set_new(object, texts[i].key, json_string(text)) != 0) {
@@ -58,9 +60,11 @@ bool restic_repository_read(const json_t *object, struct restic_repository *repo
         if (text != NULL && !ppn_text_copy((char *)repo + texts[i].offset, texts[i].capacity, text))
             return false;
     }
+    if (repo->ssh_key[0] != '\0')
+        restic_repository_key(repo->ssh_key, repo->ssh_key_id);
     json_int_t version = json_integer_value(json_object_get(object, "version"));
     return version >= 1 && version <= REPOSITORY_VERSION && location != NULL && node != NULL &&
-           repo->password[0] != '\0' &&
+           (repo->password[0] != '\0' || json_is_true(json_object_get(object, "locked"))) &&
            ppn_unhex(node, repo->node.bytes, sizeof(repo->node.bytes)) == PPN_OK &&
            restic_location_parse(location, "", &repo->location, NULL) == PPN_OK;
 }

@@ -22,6 +22,11 @@ enum {
 bool restic_id_valid(const char *text);
 #define RESTIC_ID_RULE "it must be the full ID of a backup"
 
+/* A repository's key is a hash of its location in 16 hex digits, which names files and settings. */
+enum { RESTIC_REPOSITORY_KEY_TEXT = 17 };
+
+struct node_secrets;
+
 struct restic_repository {
     struct restic_location location;
     struct ppn_node_id node; /* the machine that has the folder */
@@ -37,7 +42,16 @@ struct restic_repository {
     char ssh_key[RESTIC_SSH_TEXT_MAX + 1];  /* the private key, as in its file */
     char host_key[RESTIC_SSH_TEXT_MAX + 1]; /* "TYPE BASE64" */
     char ca[INPUT_CERTIFICATE_MAX + 1];     /* in PEM, for an S3 server with its own certificate */
+    char ssh_key_id[RESTIC_REPOSITORY_KEY_TEXT]; /* the same hash of `ssh_key`; it is not secret */
+    /* Set in ppn-node if the pool stores the secrets encrypted (backup/secrets.h). */
+    const struct node_secrets *encrypted_by;
 };
+
+/* Whether the secrets are missing, because this machine cannot decrypt them at the moment. */
+static inline bool restic_repository_is_locked(const struct restic_repository *repo)
+{
+    return repo->password[0] == '\0';
+}
 
 /* Returns 1 if PPN 0.3.0 can use it, or 2 if it has a certificate or a location that 0.3.0 refuses. */
 int restic_repository_version(const struct restic_repository *repo);
@@ -53,10 +67,8 @@ static inline bool restic_repository_is_read_only(const struct restic_repository
            (repo->found_on_system_disk && !repo->system_disk);
 }
 
-/* The JSON includes the secrets. Returns NULL if memory runs out. */
+/* The JSON includes the secrets, or else has "locked". Returns NULL if memory runs out. */
 json_t *restic_repository_json(const struct restic_repository *repo);
 /* Returns false if the object is damaged, or is from a newer version. */
 bool restic_repository_read(const json_t *object, struct restic_repository *repo);
-/* A repository's key is a hash of its location in 16 hex digits, which names files and settings. */
-enum { RESTIC_REPOSITORY_KEY_TEXT = 17 };
 void restic_repository_key(const char *location, char key[static RESTIC_REPOSITORY_KEY_TEXT]);

@@ -137,7 +137,7 @@ static json_t *destinations_json(const struct node_flows *flows, json_t *secrets
         (void)json_array_append_new(
             destinations, json_pack("{ss ss sO*}", "location", repo.location.text, "repository",
                                     repo.repository, "verify_limit", limit));
-        if (repo.location.kind != RESTIC_FOLDER)
+        if (repo.location.kind != RESTIC_FOLDER && !restic_repository_is_locked(&repo))
             (void)ppn_json_put(secrets, repo.location.text, restic_repository_json(&repo));
     }
 

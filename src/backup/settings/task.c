@@ -57,9 +57,13 @@ static void store_step(const struct restore_all *restore)
     (void)snprintf(text, sizeof(text), "Restoring: %s",
                    ppn_json_text(current_item(restore), "title"));
     json_auto_t *valid = json_string(text);
+    json_t *stored = json_deep_copy(restore->state);
 
-    node_task_step(restore->task, &(struct node_task_step){APPLY, json_string_value(valid),
-                                                           json_deep_copy(restore->state)});
+    /* A destination's step has its secrets. After a restart, the plan has that item again. */
+    if (strcmp(ppn_json_text(current_item(restore), "kind"), "destination") == 0)
+        (void)json_object_del(stored, "item");
+    node_task_step(restore->task,
+                   &(struct node_task_step){APPLY, json_string_value(valid), stored});
 }
 
 /* ---- the end ---- */

@@ -10,7 +10,7 @@
  *
  * Invariants:
  * 1. Settings come only from the backup that the request names, which is the one the owner previewed.
- * 2. A step is stored before it runs, and can be repeated.
+ * 2. A step is stored before it runs, unless it has a destination's secrets, and can be repeated.
  * 3. Each item is attempted once, so the task ends.
  *
  *   failure                           result

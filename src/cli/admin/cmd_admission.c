@@ -4,10 +4,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/common/cli_only_copies.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/cli_encryption_offer.h"
 #include "cli/admin/cli_revoked.h"
 #include "cli/common/cli_advice.h"
+#include "cli/common/cli_only_copies.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
@@ -280,11 +281,14 @@ static int cmd_admit(struct cli *cli)
         return code;
     json_t *body = json_incref(cli->body);
     const char *who = cli->args[0];
+    json_auto_t *before = given.yes ? NULL : cli_encryption_before_join(cli);
     code = given.replaces != NULL ? admit_instead(cli, &given.keys, who, given.replaces, body)
                                   : admit(cli, &given.keys, who, body);
     /* Only a person is worth the wait. */
     if (code == CLI_OK && !cli->json && isatty(STDERR_FILENO) == 1)
         cli_encryption_joined(cli, who);
+    if (code == CLI_OK && cli_encryption_ask_after_join(cli, before))
+        code = cli_encryption_on(cli, true, false);
     return code;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/admin/cli_backup_key.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/device_unlock.h"
 #include "cli/common/cli_advice.h"
@@ -120,6 +121,7 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
                           &answer);
     if (answer != NULL && !cli_flag(state, "on"))
         cli_devices_unlock_or_warn(cli);
+    cli_backup_key_erase(cli);
     if (answer != NULL && !cli->json) {
         if (!by_default)
             cli_advise(cli, stdout, PPN_NEXT(RUN_ENCRYPTED),

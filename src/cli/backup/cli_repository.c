@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/step.h"
+#include "cli/admin/cli_backup_key.h"
 #include "cli/backup/as_of_time.h"
 #include "cli/backup/cli_sftp.h"
 #include "cli/common/cli_older.h"
@@ -370,14 +371,18 @@ int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
     json_auto_t *held = NULL;
     if (code == CLI_OK && repo->phrase)
         code = cli_phrase_enter(cli, &held);
-    bool known = code == CLI_OK && is_known(answer, &parsed);
-    bool is_download = cli_flag(
-        ppn_json_item(json_object_get(answer, "places"), "location", parsed.text), "restore_only");
+    const json_t *listed =
+        ppn_json_item(json_object_get(answer, "places"), "location", parsed.text);
+    /* The recovery sheet opens a destination on a locked machine, as it does in a new pool. */
+    bool known = code == CLI_OK && is_known(answer, &parsed) &&
+                 !(cli_flag(listed, "locked") && repo->password_file != NULL);
+    bool is_download = cli_flag(listed, "restore_only");
     if (code == CLI_OK && (!known || repo->new_keys || repo->ca != NULL ||
                            restic_location_is_view(&parsed) || (is_download && repo->system_disk)))
         code = register_repository(cli, repo, &parsed, known);
     if (code == CLI_OK)
         (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1, parsed.text);
+    cli_backup_key_erase(cli);
     json_decref(answer);
     return code;
 }

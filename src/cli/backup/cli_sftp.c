@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "backup/restic/restic_error.h"
+#include "cli/admin/cli_backup_key.h"
 #include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
 
@@ -29,8 +30,11 @@ static int run(const char *const *argv, const char *input)
                      &result);
 }
 
-/* The key is not in ~/.ssh, because `ppn run` puts the public keys from there into VMs. */
-#define KEY ".config/ppn/backup-ssh-key"
+static void public_key_path(char path[static PATH_MAX])
+{
+    cli_backup_key_path(path);
+    (void)snprintf(path + strlen(path), PATH_MAX - strlen(path), ".pub");
+}
 
 static int add_own_key(struct cli *cli, json_t *body)
 {
@@ -40,7 +44,7 @@ static int add_own_key(struct cli *cli, json_t *body)
     (void)mkdir(path, 0700);
     home_path(".config/ppn", path);
     (void)mkdir(path, 0700);
-    home_path(KEY, path);
+    cli_backup_key_path(path);
     if (access(path, F_OK) != 0 && run(SETUP_ARGV("ssh-keygen", "-q", "-t", "ed25519", "-N", "",
                                                   "-C", "ppn-backup", "-f", path),
                                        "") != 0) {
@@ -135,7 +139,7 @@ static bool copy_key(const struct restic_location *location, const char *host_ke
         return false;
     bool ready = dprintf(fd, "server %s\n", host_key) > 0, copied = false;
     close(fd);
-    home_path(KEY ".pub", key);
+    public_key_path(key);
     home_path(".ssh", folder);
     (void)mkdir(folder, 0700);
     (void)snprintf(port, sizeof(port), "%u", (unsigned)location->port);
@@ -167,7 +171,7 @@ int cli_sftp_install(struct cli *cli, const struct restic_location *location, bo
             return CLI_OK;
         setup_show(&result.err, 2);
     }
-    home_path(KEY ".pub", path);
+    public_key_path(path);
     if (cli_read_file(path, RESTIC_SSH_TEXT_MAX, &text, &size))
         (void)fprintf(
             stderr,

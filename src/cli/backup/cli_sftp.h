@@ -7,8 +7,8 @@
 #include "backup/restic/restic_repository.h"
 #include "cli/common/cli.h"
 
-/* Adds "ssh_key" and "host_key" to `body`. The client key is created once, and kept in
- * ~/.config/ppn. The user confirms the server's host key unless it is in their known_hosts. */
+/* Adds "ssh_key" and "host_key" to `body`. The client key is created unless it exists
+ * (cli_backup_key.h). The user confirms the server's host key unless it is in their known_hosts. */
 int cli_sftp_keys(struct cli *cli, const struct restic_location *location, bool yes, json_t *body);
 /* Adds the client key to the account by logging in once as the user, or explains how to do that by
  * hand. */

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/json.h"
+#include "cli/admin/cli_backup_key.h"
 #include "cli/backup/backup_match.h"
 #include "cli/backup/cli_expire.h"
 #include "cli/backup/cli_protection.h"
@@ -135,6 +136,7 @@ static void print_backups(const struct cli *cli, const json_t *all)
 static int show(struct cli *cli, const char *only, const char *vm, bool pages)
 {
     int code = CLI_OK;
+    cli_backup_key_erase(cli);
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/backup-places", NULL, NULL, &code);
     json_t *repos = json_object_get(answer, "places"), *all = json_array();
     const json_t *view = ppn_json_item(json_object_get(answer, "views"), "location", only);

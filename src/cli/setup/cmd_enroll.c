@@ -8,9 +8,11 @@
 #include "base/endpoint.h"
 #include "base/host.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/cli_encryption_offer.h"
 #include "cli/node/cmd_address.h"
 #include "cli/setup/enroll.h"
 #include "cli/setup/invite.h"
+#include "cli/setup/offer_encryption.h"
 #include "cli/setup/ports.h"
 #include "cli/setup/rented.h"
 #include "cli/setup/validate.h"
@@ -396,6 +398,7 @@ static int run(struct enroll *enroll, bool json)
 {
     struct plan plan = {0};
     json_auto_t *node = NULL;
+    json_auto_t *before = json ? NULL : cli_encryption_before_join(enroll->cli);
     int code = recall_rented(enroll);
     if (code == CLI_OK)
         code = survey(enroll, &plan);
@@ -419,6 +422,10 @@ static int run(struct enroll *enroll, bool json)
         cli_encryption_joined(enroll->cli, cli_text(node, "id"));
     if (code == CLI_OK)
         code = settle_consent(enroll, !json && enroll->cli->terminal && isatty(STDIN_FILENO) == 1);
+    if (code == CLI_OK && cli_encryption_ask_after_join(enroll->cli, before))
+        code = setup_encryption_apply(
+            enroll->cli, &(struct setup_encryption){.sets_default = true, .by_default = true},
+            true);
     return code;
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/cli_encryption_offer.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/next_steps.h"
@@ -96,17 +97,6 @@ static int settle_swap(struct cli *cli, enum setup_swap_choice choice, bool asks
     return code;
 }
 
-static bool ask_default(const json_t *state)
-{
-    (void)puts("\nPPN can encrypt new VMs, so that anyone who steals a machine cannot read them. "
-               "You enter\n"
-               "the recovery phrase once. After that, the machines unlock each other's disks.");
-    if (json_array_size(json_object_get(state, "nodes")) < 2)
-        (void)puts(
-            "Until there is a second machine, you must also enter the phrase after each reboot.");
-    return setup_ask_yes("Encrypt new VMs? [y/N] ");
-}
-
 /* Standard output of ppn setup --json has only the status. */
 static int set_default(struct cli *cli, bool by_default)
 {
@@ -130,8 +120,8 @@ int setup_encryption_apply(struct cli *cli, const struct setup_encryption *choic
     bool sets = choice->sets_default && (choice->by_default || on);
     bool by_default = choice->by_default;
     asks = asks && !cli->json && cli_encryption_self(state) != NULL && !self_opens(state, "rented");
-    if (asks && !choice->sets_default && !on && cli_encryption_other_key(state) == NULL)
-        sets = by_default = ask_default(state);
+    if (asks && !choice->sets_default && cli_encryption_may_offer(state))
+        sets = by_default = cli_encryption_ask(state);
     json_decref(state);
     int code = settle_swap(cli, choice->swap, asks && (on || sets));
     if (code == CLI_OK && sets)

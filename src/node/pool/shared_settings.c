@@ -292,9 +292,12 @@ static struct write *submit(struct node_shared *shared, const struct wire_shared
     PPN_ASSERT(error == PPN_OK);
     /* After a rollback, an older version loads only as many keys as fit, so the names beyond its
      * limit must sort last. */
-    (void)snprintf(key, sizeof(key), "%s%s%s", key_prefix,
-                   is_beyond_legacy(shared, find(shared, record->name)) ? "~" : "", record->name);
+    bool beyond = is_beyond_legacy(shared, find(shared, record->name));
     store_batch_init(&batch);
+    /* An earlier value under the name's other key may be a secret. */
+    (void)snprintf(key, sizeof(key), "%s%s%s", key_prefix, beyond ? "" : "~", record->name);
+    store_batch_delete(&batch, STORE_META, ppn_slice(key, strlen(key)));
+    (void)snprintf(key, sizeof(key), "%s%s%s", key_prefix, beyond ? "~" : "", record->name);
     store_batch_put(&batch, STORE_META, ppn_slice(key, strlen(key)), ppn_written(&writer));
     store_commit(shared->pool->store, &batch, on_written, write);
     free(bytes);

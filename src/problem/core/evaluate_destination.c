@@ -72,6 +72,30 @@ void problem_evaluate_protection(struct problem_list *list, const struct problem
         PROBLEM_ADD(list, PROTECTION_UNCHECKED, pool, location, protection->failure);
 }
 
+void problem_evaluate_locked(struct problem_list *list, const struct problem_subject *pool,
+                             const char *location, const struct ppn_failure *why)
+{
+    problem_advise(PROBLEM_ADD(list, BACKUPS_LOCKED, pool, location, why->text), &why->advice);
+}
+
+void problem_evaluate_secrets(struct problem_list *list, const struct problem_subject *pool,
+                              enum backup_secrets_obstacle obstacle, const char *node)
+{
+    static const struct {
+        enum problem_row row;
+        const char *word;
+    } cases[] = {[BACKUP_SECRETS_OLD] = {PROBLEM_SECRETS_OLD, "old"},
+                 [BACKUP_SECRETS_TRIAL] = {PROBLEM_SECRETS_TRIAL, "trial"},
+                 [BACKUP_SECRETS_SWAP] = {PROBLEM_SECRETS_SWAP, "swap"},
+                 [BACKUP_SECRETS_NO_RUNTIME] = {PROBLEM_SECRETS_NO_RUNTIME, "runtime-dir"},
+                 [BACKUP_SECRETS_OFF] = {PROBLEM_SECRETS_OFF, "off"},
+                 [BACKUP_SECRETS_NO_KEY] = {PROBLEM_SECRETS_NO_KEY, "locked"},
+                 [BACKUP_SECRETS_UNERASED] = {PROBLEM_SECRETS_UNERASED, "unerased"}};
+
+    if (obstacle != BACKUP_SECRETS_NO_OBSTACLE)
+        PROBLEM_ADD_ROW(list, cases[obstacle].row, pool, node, cases[obstacle].word);
+}
+
 void problem_evaluate_deletion(struct problem_list *list, const struct problem_subject *pool,
                                const struct problem_deletion *deletion)
 {

@@ -3,6 +3,7 @@
 
 /* Evaluates a backup destination from the results of its verification and its pending deletions. */
 
+#include "backup/core/backup_secrets.h"
 #include "problem/core/list.h"
 
 /* None of the strings is NULL. */
@@ -45,6 +46,13 @@ struct problem_protection {
 
 void problem_evaluate_protection(struct problem_list *list, const struct problem_subject *pool,
                                  const struct problem_protection *protection);
+
+/* No machine that could open the destination has its key. */
+void problem_evaluate_locked(struct problem_list *list, const struct problem_subject *pool,
+                             const char *location, const struct ppn_failure *why);
+
+void problem_evaluate_secrets(struct problem_list *list, const struct problem_subject *pool,
+                              enum backup_secrets_obstacle obstacle, const char *node);
 
 struct problem_deletion {
     const char *location, *vm;

@@ -82,6 +82,14 @@ diary_must_restore() { # OPTION OF ppn restore...
 }
 
 # The disk of diary must still be that of Monday.
+waits_for_upgrade() { api status | jq -e --arg node "$1" 'any(.problems[]; .values == {node: $node, obstacle: "old"})'; } # NODE
+secrets_are_encrypted() { api backup-places | jq -e --argjson all "$1" 'all(.places[]; .secrets_encrypted == $all)'; }     # true|false
+secrets_must_wait_for() {                                                                                                  # NODE
+    within 30 waits_for_upgrade "$1" || fail "no problem names $1: $(query n1 status)"
+    must_succeed secrets_are_encrypted false
+}
+secrets_must_be_encrypted() { within 60 secrets_are_encrypted true || fail "the backup passwords stay clear: $(query n1 status)"; }
+
 destinations_must_restore() {
     say "the stored keys restore from the locked bucket, and from the time before the attack"
     await_lock_days "$locked" '[60]'

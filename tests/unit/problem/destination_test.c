@@ -119,3 +119,31 @@ Test(destination, a_failing_check_is_reported_after_a_day, .fini = forget_proble
     evaluate_on_day(failing, 2);
     (void)RAISED("protection-unchecked");
 }
+
+Test(destination, each_obstacle_to_encrypting_the_secrets_names_its_machine,
+     .fini = forget_problems)
+{
+    forget_problems();
+    problem_evaluate_secrets(&list, &pool, BACKUP_SECRETS_NO_OBSTACLE, "attic");
+    cr_expect_eq(list.count, 0);
+
+    for (enum backup_secrets_obstacle obstacle = BACKUP_SECRETS_OLD;
+         obstacle <= BACKUP_SECRETS_UNERASED; obstacle++) {
+        forget_problems();
+        problem_evaluate_secrets(&list, &pool, obstacle, "attic");
+        const struct ppn_step *next = &RAISED("backup-secrets")->advice.next;
+        if (obstacle == BACKUP_SECRETS_SWAP)
+            cr_expect(next->action == PPN_ACTION_ENCRYPT_SWAP &&
+                      strcmp(next->arguments[0], "attic") == 0);
+    }
+}
+
+Test(destination, a_locked_destination_has_the_step_that_unlocks_it, .fini = forget_problems)
+{
+    struct ppn_failure why;
+    (void)ppn_fail_with(&why, PPN_ERROR_UNREACHABLE, PPN_NEXT(UNLOCK, "attic"), "use {next}");
+
+    forget_problems();
+    problem_evaluate_locked(&list, &pool, "attic:/media/usb", &why);
+    cr_expect_eq(RAISED("backups-locked")->advice.next.action, PPN_ACTION_UNLOCK);
+}

@@ -18,6 +18,7 @@
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "store/store.h"
+#include "store/store_erase.h"
 
 static char directory[64];
 static struct os_loop *loop;
@@ -111,6 +112,77 @@ static void on_done(void *context, enum ppn_error error)
     cr_assert_eq(call->id, call->calls->next_id, "callbacks in the order of submission");
     call->calls->next_id++;
     call->calls->errors[call->calls->count++] = error;
+}
+
+static const char *durable_file(const char *name)
+{
+    static char path[128];
+    snprintf(path, sizeof path, "%s/durable/%s", directory, name);
+    return path;
+}
+
+static bool file_has(const char *path, const char *word)
+{
+    uint8_t *bytes;
+    size_t size;
+    cr_assert_eq(os_file_read(path, 1 << 26, &bytes, &size, NULL), PPN_OK);
+    bool found = memmem(bytes, size, word, strlen(word)) != NULL;
+    free(bytes);
+    return found;
+}
+
+/* It reads meanwhile, as the daemon does. */
+static enum ppn_error erase_old_values(struct store *store)
+{
+    struct calls calls = {};
+    store_erase_old_values(store, on_done, &(struct call){&calls, 0});
+    while (calls.count == 0) {
+        expect(store, STORE_LOG, "kept", "entry");
+        os_loop_turn(loop);
+    }
+    return calls.errors[0];
+}
+
+Test(store, erasing_leaves_no_old_value_in_the_new_file_or_in_the_old_one)
+{
+    char old[64];
+    struct store *store = open_store();
+    cr_assert_eq(put(store, STORE_LOG, "kept", text("entry")), PPN_OK);
+    cr_assert_eq(put(store, STORE_META, "password", text("open sesame")), PPN_OK);
+    cr_assert_eq(put(store, STORE_META, "password", text("boxed")), PPN_OK);
+    cr_assert(file_has(durable_file("data.mdb"), "open sesame"));
+    int fd = open(durable_file("data.mdb"), O_RDONLY | O_CLOEXEC);
+    snprintf(old, sizeof old, "/proc/self/fd/%d", fd);
+
+    cr_assert_eq(erase_old_values(store), PPN_OK);
+    cr_expect(!file_has(durable_file("data.mdb"), "open sesame") && !file_has(old, "open sesame"));
+    close(fd);
+
+    cr_assert_eq(put(store, STORE_META, "later", text("too")), PPN_OK);
+    store_close(store);
+    store = open_store();
+    expect(store, STORE_META, "password", "boxed");
+    expect(store, STORE_META, "later", "too");
+    store_close(store);
+}
+
+Test(store, erasing_after_a_crash_before_the_rename_keeps_the_current_file)
+{
+    char current[128];
+    struct store *store = open_store();
+    cr_assert_eq(put(store, STORE_LOG, "kept", text("entry")), PPN_OK);
+    snprintf(current, sizeof current, "%s", durable_file("data.mdb"));
+    cr_assert_eq(link(current, durable_file("data.mdb.old")), 0);
+    cr_assert_eq(os_file_replace(durable_file("data.mdb.new"), text("half"), 0600, NULL), PPN_OK);
+
+    for (int i = 0; i < 2; i++)
+        cr_assert_eq(erase_old_values(store), PPN_OK);
+    cr_expect(!os_file_exists(durable_file("data.mdb.old")) &&
+              !os_file_exists(durable_file("data.mdb.new")));
+    store_close(store);
+    store = open_store();
+    expect(store, STORE_LOG, "kept", "entry");
+    store_close(store);
 }
 
 Test(store, committed_values_survive_and_deleted_ones_do_not)

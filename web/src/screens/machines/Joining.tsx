@@ -7,6 +7,7 @@ import { isDown } from "../../lib/states.ts";
 import { useAction } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
 import { Button, Checkbox, Choices, Copy, Dialog, ErrorNote, FormDialog, Loading, Note, Select, toast } from "../../ui/index.ts";
+import { useEncryption } from "../shared/useEncryption.ts";
 import { DataAtRisk, isPending, useWhatIf } from "./DataAtRisk.tsx";
 import { RELAY_HINT, RELAY_PORTS } from "./paths.ts";
 import { StickForm } from "./StickForm.tsx";
@@ -22,6 +23,18 @@ function WhoseChoice({ value, onChange }: { value: Whose; onChange: (whose: Whos
     { value: "rented", title: "Rented", text: "Cannot control the pool, because the provider can read its data." },
   ] as const;
   return <Choices label="Whose machine is it?" value={value} options={options} onChange={onChange} />;
+}
+
+/** The browser never sees the recovery phrase, so it can only say where to enter it. */
+function EncryptionOffer({ whose }: { whose: Whose }) {
+  const { data } = useEncryption(whose === "own");
+  if (whose !== "own" || !data || data.on || data.nodes.filter(({ opens }) => opens !== "rented").length !== 1) return null;
+  return (
+    <Note>
+      When this machine has joined, turn on encryption, so that a thief can read neither new VMs nor your backups. Press e on the screen of
+      PPN OS, or run <code>sudo ppn encryption on</code> on Debian.
+    </Note>
+  );
 }
 
 export function Words({ words }: { words: string }) {
@@ -71,6 +84,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
           hint={replaces && "The old machine is revoked, and can never rejoin. Fail over its VMs first."}
         />
       )}
+      {!replaces && <EncryptionOffer whose={whose} />}
       {replaces && <DataAtRisk whatIf={whatIf} />}
     </FormDialog>
   );
@@ -173,6 +187,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
           </p>
         </>
       )}
+      <EncryptionOffer whose={whose} />
     </Dialog>
   );
 }

@@ -123,6 +123,34 @@ export const BACKUPS: Texts = {
     says: "They were too large for the last backup by {name}, so keep your older backups, and note any settings that you change.",
     more: "That backup does have the VM’s data.",
   },
+  "backups-locked": {
+    title: "The backups in {place} are locked",
+    says: "Unlock the machine that opens them, because until then no backup can be made or restored there.",
+    more: "PPN makes the missed backups as soon as the machine is unlocked.",
+  },
+  "backup-secrets": {
+    title: "A stolen machine would open your backups",
+    says: "Upgrade {node}, so that PPN can encrypt the backup passwords.",
+    more: "Your backups continue meanwhile.",
+    cases: [
+      { when: { is: ["obstacle", "trial"] }, says: "Let the upgrade of {node} finish, so that PPN can encrypt the backup passwords." },
+      { when: { is: ["obstacle", "swap"] }, says: "Encrypt the swap space on {node}, so that PPN can encrypt the backup passwords." },
+      {
+        when: { is: ["obstacle", "runtime-dir"] },
+        says: "Set runtime-dir on {node} to a folder in memory, so that PPN can encrypt the backup passwords.",
+      },
+      {
+        when: { next: "wake" },
+        says: "Switch on {node} for a few minutes, so that PPN can encrypt the backup passwords there.",
+        other: "Revoke it only if it is gone for good.",
+      },
+      {
+        when: { is: ["obstacle", "locked"] },
+        says: "Switch on another machine, or enter the recovery phrase on {node}, so that PPN can encrypt the backup passwords.",
+      },
+      { when: { is: ["obstacle", "unerased"] }, says: "Free up disk space on {node}, so that PPN can erase the unencrypted passwords." },
+    ],
+  },
   "backup-phrase": {
     title: "Let the recovery phrase open your backups",
     says: "Enter the phrase once at {node}, or you would need the backups’ recovery sheets after a fire.",

@@ -19,6 +19,7 @@ open_page() {
     if [ "$phase" = member ]; then
         offer d "Add the owner's phone or PC" add_device
         offer p "Use the recovery phrase" use_phrase
+        ! should_encrypt || offer e "Encrypt new VMs (recommended)" offer_encryption
     elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused)$ ]]; then
         refresh_s=5
         has_pool || offer f "Create ${setting[found]:-a new pool}" found_pool
@@ -29,6 +30,21 @@ open_page() {
     fi
     ! has_pool || offer i "Take a new identity" take_identity
     ! secure_boot || [ -e "$(efi_variable StubInfo)" ] || offer b "Sign the boot with your own key" enroll_key
+}
+
+# Two own machines unlock each other, so nobody has to enter the recovery phrase after a reboot.
+should_encrypt() {
+    timeout 20 ppn encryption --json 2>/dev/null |
+        jq -e '(.on | not) and ([.nodes[] | select(.opens != "rented")] | length > 1 and any(.self))' >/dev/null 2>&1
+}
+offer_encryption() {
+    title "Encrypt new VMs"
+    paragraph "Anyone who steals a machine then cannot read its new VMs, or open your backups. You need the recovery" \
+        "phrase now. After that, the machines unlock each other."
+    echo
+    ask "Encrypt new VMs? [Y/n]" && [[ ${answer,,} != n* ]] || return
+    is_owner && ppn encryption on
+    pause
 }
 
 # Sets $name.
