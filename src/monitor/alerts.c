@@ -24,6 +24,7 @@ struct node_alerts {
     struct os_timer timer;
     struct node_senders senders;
     struct node_health health;
+    struct node_mail_passwords passwords;
     struct alert_condition *conditions; /* from the last step; the notifiers borrow their texts */
     uint32_t channel_count;             /* includes those withheld from this node */
     uint64_t revisions;                 /* the sum over all channels, to notice a change */
@@ -161,6 +162,7 @@ static void step(void *context)
     node_health_measure(&alerts->health);
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++)
         node_mail_password_withhold(alerts->flows, alerts->channels[i]);
+    node_mail_passwords_erase(&alerts->passwords, alerts->flows);
     /* A healthy machine in a pool without a channel sends no reports, so that it opens no
      * connections. */
     if ((has_channel || alerts->health.had_trouble) && pool->phase == NODE_MEMBER &&
@@ -264,5 +266,6 @@ void node_alerts_close(struct node_alerts *alerts)
         node_channel_close(alerts->channels[i], false);
     free(alerts->conditions);
     node_health_free(&alerts->health);
+    node_mail_passwords_close(&alerts->passwords);
     free(alerts);
 }
