@@ -232,9 +232,13 @@ static bool encrypt_settings(struct node_secrets *secrets)
     struct vm_key key;
 
     for (uint32_t cursor = 0;
-         error == PPN_OK && secrets_next(secrets->backups->shared, &cursor, &entry);)
-        if (is_due(secrets, &entry) && (error = release_fresh_key(secrets, &key)) == PPN_OK)
+         error == PPN_OK && secrets_next(secrets->backups->shared, &cursor, &entry);) {
+        if (!is_due(secrets, &entry))
+            continue;
+        error = release_fresh_key(secrets, &key);
+        if (error == PPN_OK)
             encrypt_setting(secrets, &entry, &key);
+    }
     sodium_memzero(&key, sizeof(key));
 
     if (error != PPN_ERROR_BUSY)

@@ -10,14 +10,14 @@
 
 #define PREFIX "backup-secrets/"
 
-enum { REPORT_VERSION = 1, NAME_ID_SIZE = 8, NAME_TEXT = sizeof(PREFIX) + 2 * NAME_ID_SIZE };
+enum { REPORT_VERSION = 1, NAME_DIGITS = 16, NAME_TEXT = sizeof(PREFIX) + NAME_DIGITS };
 
 /* ---- reports ---- */
 
 static const char *name_of(const struct ppn_node_id *member, char name[static NAME_TEXT])
 {
     (void)ppn_text_copy(name, NAME_TEXT, PREFIX);
-    ppn_hex(member->bytes, NAME_ID_SIZE, name + strlen(PREFIX));
+    ppn_hex(member->bytes, NAME_DIGITS / 2, name + strlen(PREFIX));
     return name;
 }
 

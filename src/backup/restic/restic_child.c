@@ -20,7 +20,7 @@
 enum {
     FD_WORK = 3, /* as in RESTIC_WORK */
     FD_FOLDER = 4,
-    FD_SSH_KEY = 3, /* in the key's holder */
+    FD_SSH_KEY = 3, /* in the child that has the key */
     QUICK_S = 5 * 60,
     LOCK_PAUSE_S = 10,
     LOCK_TRIES = 200, /* restic treats another machine's lock as stale after 30 minutes */
@@ -155,25 +155,25 @@ static void fill_environment(const struct restic_repository *repo, struct enviro
     set(environment, "GOMEMLIMIT", "384MiB");
 }
 
-static pid_t ssh_key_holder;
+static pid_t ssh_key_pid;
 
 /* ssh reads its key from a path, and closes all descriptors that it inherits. It cannot open this
  * process's through /proc either, because this one is hardened. So an idle child holds the file. */
 bool restic_child_hold_ssh_key(const char *key)
 {
     int fd = memfd_create("ssh-key", MFD_CLOEXEC);
-    struct os_child_config holder = {.argv = (const char *const[]){"sleep", "infinity", NULL},
-                                     .fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO},
-                                             {OS_CHILD_DEV_NULL, STDOUT_FILENO},
-                                             {OS_CHILD_DEV_NULL, STDERR_FILENO},
-                                             {fd, FD_SSH_KEY}},
-                                     .fd_count = 4,
-                                     .ends_with_us = true};
+    struct os_child_config idler = {.argv = (const char *const[]){"sleep", "infinity", NULL},
+                                    .fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO},
+                                            {OS_CHILD_DEV_NULL, STDOUT_FILENO},
+                                            {OS_CHILD_DEV_NULL, STDERR_FILENO},
+                                            {fd, FD_SSH_KEY}},
+                                    .fd_count = 4,
+                                    .ends_with_us = true};
 
     if (fd >= 0 && fchmod(fd, 0600) == 0 && dprintf(fd, "%s\n", key) > 0)
-        ssh_key_holder = os_child_start(&holder, NULL);
+        ssh_key_pid = os_child_start(&idler, NULL);
     os_close(&fd);
-    return ssh_key_holder > 0;
+    return ssh_key_pid > 0;
 }
 
 /* ssh closes all descriptors, so it finds its files from the current folder. restic splits the
@@ -190,8 +190,8 @@ static void ssh_command(const struct restic_location *location, const char *up,
                    "-oHostKeyAlias=server -oStrictHostKeyChecking=yes -oUpdateHostKeys=no "
                    "-oConnectTimeout=20 -oServerAliveInterval=15 -oServerAliveCountMax=8 "
                    "-p %u -l '%s' %s -s sftp",
-                   log, (int)ssh_key_holder, FD_SSH_KEY, up, (unsigned)location->port,
-                   location->user, location->host);
+                   log, (int)ssh_key_pid, FD_SSH_KEY, up, (unsigned)location->port, location->user,
+                   location->host);
 }
 
 /* Logs in again to capture what the account prints instead of speaking SFTP; restic hides that. */
