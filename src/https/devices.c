@@ -7,6 +7,7 @@
 #include "admission/admission.h"
 #include "base/json.h"
 #include "https/authority.h"
+#include "node/reach/names_text.h"
 #include "node/vms/directory.h"
 
 #define OLD_DEVICES_SETTING "https/old-devices" /* an array of keys */
@@ -30,12 +31,28 @@ bool https_device_has_page(const struct node_device *device)
     return device->may != ADMISSION_MAY_NOTHING || device->person != 0;
 }
 
+struct name_search {
+    const struct node_pool *pool;
+    bool taken;
+};
+
+static bool check_vm(void *context, const struct node_vm *vm)
+{
+    struct name_search *search = context;
+    if (strcmp(vm->info.config.name, NODE_PAGE_NAME) == 0) {
+        const struct ownership_listing word = node_vm_word_of(search->pool, vm);
+        search->taken |= !word.trashed && node_names_may_shorten(NODE_PAGE_NAME, &word);
+    }
+    return !search->taken;
+}
+
 bool https_page_name_taken(const struct node_flows *flows)
 {
     struct node_member machine;
-    struct node_vm vm;
-    return node_member_by_name(flows->pool, NODE_PAGE_NAME, &machine) ||
-           node_vm_by_name(flows->directory, NODE_PAGE_NAME, &vm) != PPN_ERROR_NOT_FOUND;
+    struct name_search search = {.pool = flows->pool};
+
+    node_vm_each(flows->directory, check_vm, &search);
+    return search.taken || node_member_by_name(flows->pool, NODE_PAGE_NAME, &machine);
 }
 
 enum https_device_state https_device_state(const struct node_flows *flows,

@@ -4,10 +4,10 @@
 /* Decides which devices must use HTTPS in their browser. Any network can answer for http://pool.ppn
  * while a tunnel is off, and the script that it leaves behind would get the device's permission.
  *
- *   a device on the list of old devices ── its first request over TLS ──> HTTPS is required
+ *   a device on the list of old devices ── its first sign-in over TLS ──> HTTPS is required
  *   any other device ───────────────────────────────────────────────────> HTTPS is required
  *
- * The list is written once, and each first request has a setting of its own. So two members never
+ * The list is written once, and each first sign-in has a setting of its own. So two members never
  * undo each other's change. docs/internals/https.md has the failures. */
 
 #include "node/pool/flows.h"
@@ -30,7 +30,7 @@ bool https_device_has_page(const struct node_device *device);
 enum https_device_state https_device_state(const struct node_flows *flows,
                                            const struct node_device *device);
 /* Whether a VM or machine is named "pool". Devices then open the web UI by its address, which has
- * no certificate. */
+ * no certificate. A member can list any VM, so only one that may have the DNS name counts. */
 bool https_page_name_taken(const struct node_flows *flows);
 
 /* Until the list exists, every device counts as old. */

@@ -6,7 +6,13 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "node/vms/directory.h"
 #include "os/os_address.h"
+
+bool node_names_may_shorten(const char *name, const struct ownership_listing *word)
+{
+    return word->trusted && !(word->rented && strcmp(name, NODE_PAGE_NAME) == 0);
+}
 
 static int compare_machines(const void *a, const void *b)
 {
@@ -60,9 +66,8 @@ static void write_namesakes(FILE *out, const struct node_named_vm *vms, uint32_t
         for (next = i + 1; next < count && strcmp(vms[next].machine, vms[i].machine) == 0; next++)
             ;
         const struct node_named_vm *here = choose(vms + i, next - i);
-        /* As with ppn ssh, only the VM of a trusted owner gets the short name VM.ppn. */
         if (here != NULL)
-            write_vm(out, here, here == meant && here->word.trusted);
+            write_vm(out, here, here == meant && node_names_may_shorten(here->name, &here->word));
     }
 }
 

@@ -23,6 +23,10 @@ struct node_named_vm {
     struct ownership_listing word;
 };
 
+/* Whether this VM may have the short name NAME.ppn. As with ppn ssh, its owner must be trusted. A
+ * rented machine never gets the name of the web UI, because that would turn off HTTPS. */
+bool node_names_may_shorten(const char *name, const struct ownership_listing *word);
+
 /* Sorts both arrays. The text is the caller's to free, size does not count its NUL; NULL: out of
  * memory. */
 char *node_names_text(struct node_named_machine *machines, uint32_t machine_count,

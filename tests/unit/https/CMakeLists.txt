@@ -1,1 +1,5 @@
 ppn_test(unit_https SOURCES request_test.c LINK ppn_https_core)
+ppn_test(unit_https_devices SOURCES devices_test.c LINK ppn_https)
+foreach(replaced node_vm_each node_vm_word_of node_member_by_name)
+    target_link_options(unit_https_devices PRIVATE LINKER:--wrap=${replaced})
+endforeach()

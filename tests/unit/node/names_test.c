@@ -53,6 +53,21 @@ Test(names, text)
     free(text);
 }
 
+Test(names, a_rented_machine_cannot_take_the_name_of_the_web_ui)
+{
+    struct node_named_vm vms[] = {{"pool", "far", IP4(1), {}, OWN(1)},
+                                  {"shop", "far", IP4(2), {}, OWN(2)}};
+    size_t size;
+    char *own = node_names_text(NULL, 0, vms, 1, &size);
+    vms[0].word.rented = vms[1].word.rented = true;
+    char *rented = node_names_text(NULL, 0, vms, 2, &size);
+
+    cr_expect_str_eq(own, "198.18.1.1 pool.far.ppn pool.ppn\n");
+    cr_expect_str_eq(rented, "198.18.1.1 pool.far.ppn\n198.18.1.2 shop.far.ppn shop.ppn\n");
+    free(own);
+    free(rented);
+}
+
 Test(names, of_nobody)
 {
     size_t size = 1;
