@@ -84,6 +84,10 @@ static void add_https_root(const struct plan *plan)
                    json_pack("[o]", plan_call("POST", json_object(), "/v1/https/new-root")));
         plan_note(item, PLAN_NO_ADVICE,
                   "This is a new root. Install it on each device, and remove the old one.");
+    } else if (plan->new_keys) {
+        plan_unavailable(item, PLAN_NO_ADVICE,
+                         "A thief has its key. On each device, remove the old root, and install "
+                         "this pool's own.");
     }
     if (plan->new_keys || plan_needs_phrase(plan, item) || has_old_key(plan, "https"))
         return;
@@ -218,6 +222,12 @@ static void restore_device(const struct plan *plan, json_t *item, const json_t *
         plan_note(item, PLAN_NO_ADVICE, "It can reach all VMs. Web UI access: %s.",
                   admission_may_name(may));
     note_new_addresses(plan, item, (unsigned)ppn_json_count(device, "number"));
+
+    /* The device is new to this pool, so its browser does not keep plain HTTP. */
+    if ((personal || may != ADMISSION_MAY_NOTHING) && !plan_flag(plan->old, "https_only"))
+        plan_note(item, PLAN_NO_ADVICE,
+                  "Its browser must use HTTPS. If it does not have the root certificate, install "
+                  "it from http://pool.ppn.");
 }
 
 static void add_device(const struct plan *plan, const json_t *device)

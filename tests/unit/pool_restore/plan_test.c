@@ -67,6 +67,29 @@ Test(plan, trust_never_returns)
     cr_assert_eq(ppn_json_count(ppn_json_item(steps, "do", "grant-device"), "may"), 2);
 }
 
+Test(plan, new_keys_always_ask_to_remove_the_old_root)
+{
+    make_plan("new-keys");
+    cr_assert(mentions(expect("https", "ready"), "remove the old"));
+
+    cr_assert(ppn_json_put(part("current"), "https", json_true()));
+    make_plan("new-keys");
+    cr_assert(mentions(expect("https", "unavailable"), "remove the old"));
+    expect("https-only", "ready");
+}
+
+Test(plan, a_device_that_may_have_used_http_is_told_about_the_root)
+{
+    json_t *old = json_object_get(part("source"), "settings");
+    make_plan("all");
+    cr_assert_not(mentions(expect("device:boss", "ready"), "root certificate"));
+
+    (void)json_object_del(old, "https");
+    (void)json_object_del(old, "https_only");
+    make_plan("all");
+    cr_assert(mentions(expect("device:boss", "ready"), "root certificate"));
+}
+
 Test(plan, a_vpn_in_use_keeps_its_key)
 {
     cr_assert(ppn_json_put(part("current"), "devices",
