@@ -38,7 +38,8 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
         </LinkButton>
         <p class="muted">
           On a new device, or if your browser shows a warning, first follow the steps below to trust the pool’s root certificate. Its
-          fingerprint is shown under Settings › HTTPS on the owner’s devices, and by <code>ppn https</code> on a machine.
+          fingerprint is shown under Settings › HTTPS on the owner’s devices, by <code>ppn https</code> on a machine, and under Checks on
+          the screen of PPN OS.
         </p>
         <Trust file="/root.crt" />
       </Door>

@@ -136,7 +136,14 @@ take_identity() {
 show_checks() {
     title Checks
     ppn doctor 2>&1 | printable
+    show_fingerprints
     pause
+}
+
+# The first device downloads the root certificate over HTTP, and has only this screen to check it against.
+show_fingerprints() {
+    ppn https --json 2>/dev/null | jq -r '.root // empty |
+        "Fingerprints of the root certificate at http://pool.ppn:", "SHA-256  \(.sha256)", "SHA-1    \(.sha1)"' | printable
 }
 
 # The person who has just created the pool is its owner. At any later time, a thief could be at the screen.
@@ -170,6 +177,7 @@ add_device() {
     else
         ppn device add "${options[@]}" -- "$name"
     fi && [[ ${options[*]} = *--via* ]] && ppn sealing trust -- "$name"
+    show_fingerprints
     pause
 }
 write_tunnel() { ppn device add "${options[@]}" --file "$2" -- "$1"; } # NAME FILE
