@@ -270,14 +270,6 @@ static struct curl_slist *actor_header(void)
     return curl_slist_append(NULL, header);
 }
 
-/* With an Origin, PPN 0.4.0 refuses every method with the status that reveals its age. */
-static struct curl_slist *remote_headers(const struct api_client *client)
-{
-    char origin[sizeof("Origin: ") + API_ORIGIN_MAX];
-    (void)snprintf(origin, sizeof(origin), "Origin: %s", client->origin);
-    return curl_slist_append(curl_slist_append(NULL, origin), API_CLIENT_HEADER);
-}
-
 static enum ppn_error check_url(const struct api_client *client, struct api_client_failure *failure)
 {
     *failure = (struct api_client_failure){0};
@@ -302,7 +294,7 @@ enum ppn_error api_client_do(struct api_client *client, const struct api_client_
     char *body = NULL;
     if (transfer.curl == NULL)
         return out_of_memory(failure);
-    headers = client->remote ? remote_headers(client) : actor_header();
+    headers = client->remote ? curl_slist_append(NULL, API_CLIENT_HEADER) : actor_header();
     curl_easy_setopt(transfer.curl, CURLOPT_CUSTOMREQUEST, api_method_name(call->method));
     curl_easy_setopt(transfer.curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(transfer.curl, CURLOPT_WRITEDATA, &transfer);

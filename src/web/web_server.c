@@ -116,7 +116,8 @@ static void report_tls(const struct web_server *server, const struct web_visitor
         (void)!os_stream_write(server->table, ppn_slice(line, (size_t)size));
 }
 
-/* Some browsers let a script set User-Agent, but none lets it remove Accept-Encoding. */
+/* The ppn of 0.5.0 and 0.6.0 sends an Origin, and must not be taken for a browser. Some browsers
+ * let a script set User-Agent, but none lets it remove Accept-Encoding. */
 static bool is_from_ppn(const struct web_exchange *exchange)
 {
     const char *agent = web_header(exchange, MHD_HTTP_HEADER_USER_AGENT);

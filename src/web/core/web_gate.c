@@ -232,17 +232,12 @@ static struct web_verdict refuse_right(const struct web_visitor *device, enum we
     return verdict;
 }
 
-/* A program's requests are reported once, and a browser's at each sign-in. So a report that the
- * daemon could not store is repeated, but not for every request. */
-static bool reports_tls(struct web_account *account, const struct web_request *request,
+/* Only a sign-in shows that the browser trusts the root, because a program may have its own copy.
+ * Each one is reported, in case the daemon could not store an earlier report. */
+static bool reports_tls(const struct web_account *account, const struct web_request *request,
                         enum web_handler handler)
 {
-    if (!request->tls || account->visitor.needs_tls || handler == WEB_HANDLER_FILE)
-        return false;
-
-    bool is_first = !account->has_used_tls;
-    account->has_used_tls = true;
-    return is_first || handler == WEB_HANDLER_SIGN_IN;
+    return request->tls && !account->visitor.needs_tls && handler == WEB_HANDLER_SIGN_IN;
 }
 
 struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_request *request,

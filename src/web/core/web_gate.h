@@ -64,7 +64,6 @@ struct web_account {
     struct web_visitor visitor;
     uint64_t serial; /* 0 if the slot is free; a serial is never reused */
     struct web_slot sessions[WEB_SESSIONS_MAX], tickets[WEB_TICKETS_MAX];
-    bool has_used_tls;
 };
 
 /* All zeros is a gate for devices, with no device yet. */
@@ -85,7 +84,7 @@ struct web_request {
     uint8_t source[16];
     bool tls;
     bool names_client; /* it has the header PPN-Client */
-    bool from_ppn;     /* the program ppn sent it; unlike other programs, it sends an Origin */
+    bool from_ppn;     /* ppn sent it; up to 0.6.0, it sends an Origin, unlike other programs */
 };
 
 struct web_verdict {
@@ -94,7 +93,7 @@ struct web_verdict {
     struct ppn_failure failure;
     bool as_owner;     /* a device is using its `owner` permission */
     bool from_browser; /* the web UI sent it, and it is not for a static file */
-    bool reports_tls;  /* the daemon must learn that this device uses HTTPS */
+    bool reports_tls;  /* the daemon must learn that this device's browser uses HTTPS */
 };
 
 void web_gate_set_owner(struct web_gate *gate, const char *name);

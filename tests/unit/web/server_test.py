@@ -554,6 +554,16 @@ class DevicesWithTls(Devices):
         self.assertEqual(program.status("PUT", "/v1/images/a", b"x"), 200)
         self.assertEqual(self.laptop.status("GET", "/v1/status"), 200)
 
+    def test_ppn_sends_no_origin(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(WAIT_S)
+            url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+            with subprocess.Popen([PPN, "--socket", url, "ls"], env=self.environment, stderr=subprocess.DEVNULL):
+                with listener, listener.accept()[0] as connection, connection.makefile("rb") as request:
+                    request.readline()
+                    headers = http.client.parse_headers(request)
+        self.assertEqual(["PPN-Client" in headers, "Origin" in headers], [True, False])
+
     def test_a_renewal_cuts_nothing_and_http_off_only_http(self) -> None:
         plain, old = Client(self.port, "pool.ppn", "127.0.0.3"), self.certificate()
         plain.sign_in()

@@ -244,6 +244,28 @@ Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
     cr_expect_eq(web_gate_decide(&gate, &request, now).failure.code, PPN_ERROR_SIGNATURE);
 }
 
+Test(gate, only_a_sign_in_over_tls_moves_a_browser_to_https)
+{
+    const struct web_visitor laptop = {"laptop", "1", WEB_RIGHT_LOOK, {{1}}, false};
+    struct web_request request = {
+        .method = "GET", .target = "/v1/metrics", .host = "here:1", .source = {1}, .tls = true};
+    web_gate_add_host(&gate, "here:1");
+    web_gate_set_devices(&gate, &laptop, 1);
+
+    struct web_verdict program = web_gate_decide(&gate, &request, now);
+    cr_expect(program.status == 200 && !program.reports_tls);
+
+    request.method = "POST";
+    request.target = "/web/session";
+    request.origin = "https://here:1";
+    cr_expect(web_gate_decide(&gate, &request, now).reports_tls);
+
+    request.tls = false;
+    request.origin = "http://here:1";
+    struct web_verdict plain = web_gate_decide(&gate, &request, now);
+    cr_expect(plain.status == 200 && !plain.reports_tls);
+}
+
 Test(gate, a_person_needs_no_passkey_for_a_row_that_is_also_the_owners)
 {
     const struct web_visitor hers = {"hers", "1", WEB_RIGHT_PERSON, {{1}}, false};
