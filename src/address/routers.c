@@ -18,6 +18,7 @@
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
 #include "os/os_poll.h"
+#include "os/os_public.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 #include "vm/net/vm_router.h"
@@ -207,6 +208,13 @@ static void read_members(struct node_routers *routers, const struct os_net_lan *
     }
 }
 
+static bool is_public(uint32_t ipv4)
+{
+    uint8_t address[16];
+    ppn_address_from_ipv4(ipv4, address);
+    return os_address_is_public(address);
+}
+
 static void read_view(struct node_routers *routers)
 {
     static const uint8_t no_mac[PPN_MAC_SIZE];
@@ -223,6 +231,7 @@ static void read_view(struct node_routers *routers)
         .network = lan.address & lan.mask,
         .fingerprint = fingerprint_of(routers, answered ? routers->router.mac : no_mac),
         .answered = answered,
+        .is_public = lan.router != 0 && is_public(lan.address),
         .guest_router = guest != NULL ? fingerprint_of(routers, guest) : 0,
         .guests = routers->guests,
         .members = routers->members};
@@ -257,7 +266,8 @@ static void report(const struct node_routers *routers, enum routers_reason reaso
         [ROUTERS_FIRST] = "it is the first one that this machine has recorded",
         [ROUTERS_POOL_VM] = "it is one of the pool's VMs",
         [ROUTERS_ADJACENT] = "another machine on this network knows it",
-        [ROUTERS_ALL] = "all machines of this network are behind it"};
+        [ROUTERS_ALL] = "all machines of this network are behind it",
+        [ROUTERS_PUBLIC] = "it serves the same public network as the last one"};
 
     ppn_log(PPN_LOG_INFO, "router", "text=\"the router was accepted, because %s\"", notes[reason]);
     if (reason != ROUTERS_FIRST)

@@ -2,6 +2,7 @@
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
+#include <net/if_arp.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,14 +47,32 @@ _Static_assert(sizeof(struct os_net_route) == OS_INTERFACE_NAME_MAX + 1 + 2 * 16
 
 struct best_route {
     unsigned metric;
+    bool lan_only; /* only routes through an Ethernet or Wi-Fi interface count */
     struct os_net_route route;
 };
+
+/* Returns false, and sets no address, unless it is an Ethernet or Wi-Fi interface. */
+static bool read_mac(const char *interface, uint8_t mac[static 6])
+{
+    struct ifreq request = {};
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool found = fd >= 0 && ppn_text_copy(request.ifr_name, sizeof request.ifr_name, interface) &&
+                 ioctl(fd, SIOCGIFHWADDR, &request) == 0 &&
+                 request.ifr_hwaddr.sa_family == ARPHRD_ETHER;
+
+    os_close(&fd);
+    if (found)
+        memcpy(mac, request.ifr_hwaddr.sa_data, 6);
+    return found;
+}
 
 /* Among routes with the same metric the first one wins. The kernel's order is stable while the
  * routes do not change. */
 static bool consider(struct best_route *best, unsigned metric, const char *interface)
 {
     if ((best->route.interface[0] && metric >= best->metric) || strcmp(interface, "lo") == 0)
+        return false;
+    if (best->lan_only && !read_mac(interface, (uint8_t[6]){}))
         return false;
     best->route = (struct os_net_route){0};
     if (!ppn_text_copy(best->route.interface, sizeof best->route.interface, interface))
@@ -189,10 +208,23 @@ void os_net_default_routes(struct os_net_routes *routes)
     }
 }
 
+struct os_net_route os_net_lan_route(void)
+{
+    struct best_route best = {.lan_only = true};
+
+    (void)each_line("/proc/net/route", route4_line, &best);
+    if (best.route.interface[0])
+        best.route.carrier_changes = os_net_carrier_changes(best.route.interface);
+    return best.route;
+}
+
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
-    struct best_route best = {0};
+    struct best_route best = {.lan_only = true};
     (void)each_line("/proc/net/route", route4_line, &best);
+    best.lan_only = false;
+    if (best.route.interface[0] == 0)
+        (void)each_line("/proc/net/route", route4_line, &best);
     if (best.route.interface[0] == 0)
         (void)each_line("/proc/net/ipv6_route", route6_line, &best);
     memcpy(name, best.route.interface, sizeof best.route.interface);
@@ -200,9 +232,8 @@ void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 
 struct os_net_lan os_net_lan(void)
 {
-    struct best_route best = {0};
+    struct best_route best = {.lan_only = true};
     struct os_net_addresses addresses;
-    struct ifreq request = {0};
     (void)each_line("/proc/net/route", route4_line, &best);
     struct os_net_lan lan = {.router = ppn_read_u32(best.route.gateway + 12)};
     if (best.route.interface[0] == 0 || os_net_addresses(&addresses, NULL) != PPN_OK)
@@ -217,11 +248,7 @@ struct os_net_lan os_net_lan(void)
         if (((lan.address ^ lan.router) & lan.mask) == 0)
             break;
     }
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    memcpy(request.ifr_name, best.route.interface, sizeof best.route.interface);
-    if (fd >= 0 && ioctl(fd, SIOCGIFHWADDR, &request) == 0)
-        memcpy(lan.mac, request.ifr_hwaddr.sa_data, sizeof lan.mac);
-    os_close(&fd);
+    (void)read_mac(best.route.interface, lan.mac);
     return lan;
 }
 
@@ -363,7 +390,7 @@ bool os_net_holds(const char *interface, const uint8_t address[static 16],
     memcpy(route.network, network, 16);
     route.bits = prefix_bits;
     for (unsigned bit = prefix_bits + (ipv4 ? 96u : 0u); bit < 128; bit++)
-        route.network[bit / 8] &= (uint8_t) ~(0x80 >> bit % 8);
+        route.network[bit / 8] &= (uint8_t)~(0x80 >> bit % 8);
     if (ipv4)
         return has_address4(interface, address + 12) &&
                in_table("/proc/net/route", held_route4, &route);

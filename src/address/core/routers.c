@@ -161,6 +161,8 @@ static enum routers_reason reason_to_add(const struct routers *routers,
         return ROUTERS_FIRST;
     if (!view->answered)
         return ROUTERS_NOT_ADDED;
+    if (view->is_public && record->known[0].network == view->network)
+        return ROUTERS_PUBLIC;
     return view->is_pool_vm ? ROUTERS_POOL_VM : agreed;
 }
 

@@ -45,6 +45,7 @@ enum routers_reason {
     ROUTERS_POOL_VM,  /* it is one of the pool's VMs */
     ROUTERS_ADJACENT, /* an adjacent machine knows it */
     ROUTERS_ALL,      /* all machines of the LAN, at least two, are behind it */
+    ROUTERS_PUBLIC,   /* it has replaced the router of the same public network */
     ROUTERS_OWNER
 };
 
@@ -78,6 +79,7 @@ struct routers_view {
     /* Without an answer, the fingerprint is that of the gateway's address alone. */
     uint32_t fingerprint;
     bool answered;
+    bool is_public;        /* the network has public addresses, so no other network has the same */
     bool is_pool_vm;       /* the answer came from a VM's LAN interface */
     uint32_t guest_router; /* the fingerprint of a VM here that uses the gateway's address, or 0 */
     /* The fingerprint that each VM of this machine would have as the gateway. */

@@ -52,27 +52,18 @@ bool node_router_closes(const struct node_pool *pool, const struct ppn_node_id *
     return ppn_router_closes(node_load_by_id(pool, member).router);
 }
 
-/* A server's ports are meant for the internet, and its provider may replace its router. */
-static bool is_server(const struct node_pool *pool, const struct ppn_node_id *id)
+/* Such a machine's ports are meant for the internet, and its provider may replace its router. */
+static bool is_hosted(const struct node_pool *pool, const struct ppn_node_id *id)
 {
     struct ppn_profile profile;
-    if (!node_profile_by_id(pool, id, &profile))
-        return false;
-
-    for (uint32_t i = 0; i < profile.candidate_count; i++) {
-        const struct ppn_candidate *own = &profile.candidates[i];
-        if (own->kind == PPN_ENDPOINT_LAN && ppn_address_is_ipv4(own->endpoint.address) &&
-            os_address_is_public(own->endpoint.address))
-            return true;
-    }
-    return profile.cloud[0] != '\0';
+    return node_profile_by_id(pool, id, &profile) && profile.cloud[0] != '\0';
 }
 
 /* For a publication on one machine. A domain is public wherever that machine is. */
 static bool is_closed_on(const struct node_pool *pool, const struct ppn_publication *publication,
                          const struct ppn_node_id *id)
 {
-    return publication->domain[0] == '\0' && node_router_closes(pool, id) && !is_server(pool, id);
+    return publication->domain[0] == '\0' && node_router_closes(pool, id) && !is_hosted(pool, id);
 }
 
 /* Whether the member is alive, in that LAN, behind a known router, and not rented. */
@@ -167,8 +158,8 @@ bool node_publication_withheld(const struct node_pool *pool,
         return node_member_by_id(pool, host, found);
 
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, found);) {
-        if (node_router_closes(pool, &found->id) && node_profile_by_id(pool, &found->id, &profile) &&
-            node_lan_in(&lan, &profile, &profile))
+        if (node_router_closes(pool, &found->id) &&
+            node_profile_by_id(pool, &found->id, &profile) && node_lan_in(&lan, &profile, &profile))
             return true;
     }
     return false;

@@ -10,11 +10,9 @@
 bool vm_router_update(struct vm_router *router)
 {
     struct vm_router before = *router;
-    struct os_net_routes routes;
     uint8_t mac[PPN_MAC_SIZE];
 
-    os_net_default_routes(&routes);
-    router->route = routes.ipv4;
+    router->route = os_net_lan_route();
     if (memcmp(&before.route, &router->route, sizeof(before.route)) != 0)
         router->name[0] = '\0';
 

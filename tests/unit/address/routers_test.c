@@ -58,6 +58,19 @@ static void join_office(uint32_t others)
     cr_assert_eq(added, ROUTERS_FIRST);
 }
 
+Test(routers, a_public_network_may_replace_its_router_but_another_one_is_foreign)
+{
+    join_office(0);
+    view.is_public = true;
+    hear(NEW);
+    cr_expect_eq(after(0), PPN_ROUTER_KNOWN);
+    cr_expect_eq(added, ROUTERS_PUBLIC);
+
+    view.network = BRANCH;
+    plug_in(HOTEL);
+    cr_expect_eq(after(7200), PPN_ROUTER_UNKNOWN);
+}
+
 Test(routers, a_laptop_leaves_and_returns)
 {
     join_office(1);
