@@ -274,6 +274,15 @@ static json_t *merge_fields(struct merging *merging)
     return json_incref(value);
 }
 
+/* Between two identities, only the change of the identity counts, so that an edit of another field
+ * cannot bring back a key that was replaced. */
+static uint64_t revision_of(const struct shared_rules *rules, const struct shared_version *version)
+{
+    return shared_dots_newest(rules->identity != NULL && version->value != NULL
+                                  ? shared_history_field(version->history, rules->identity)
+                                  : last_of(version));
+}
+
 /* Chooses between two versions that cannot be merged by field. */
 static const struct shared_version *choose_version(const struct merging *merging)
 {
@@ -281,7 +290,7 @@ static const struct shared_version *choose_version(const struct merging *merging
     if ((higher->value == NULL) != (lower->value == NULL))
         return (lower->value != NULL) == (merging->rules->removal == SHARED_REMOVAL_LOSES) ? lower
                                                                                            : higher;
-    return shared_dots_newest(last_of(lower)) > shared_dots_newest(last_of(higher)) ? lower
+    return revision_of(merging->rules, lower) > revision_of(merging->rules, higher) ? lower
                                                                                     : higher;
 }
 

@@ -36,7 +36,8 @@ struct shared_rules {
     bool automatic;
     /* If not NULL, the value is an object that is merged by field. The list ends with {}. */
     const struct shared_field *fields;
-    /* If two values differ in this key, they describe different things and are not merged. */
+    /* If two values differ in this key, they describe different things and are not merged. The one
+     * whose key was changed later wins. */
     const char *identity;
     enum shared_removal removal;
     /* Drops from a merged value what its fields cannot have together. Returns the title of the

@@ -98,6 +98,7 @@ static const struct example {
     {"vpn/config", VPN, "{'address':'10.0.0.3'}", "{'host':'h'}",
      "{'address':'10.0.0.3','host':'h'}", NULL},
     {"vpn/config", VPN, "{'host':'h'}", "{'key':'new'}", "{'key':'new'}", "[]"},
+    {"vpn/config", VPN, "{'key':'new'}", "{'host':'h'}", "{'key':'new'}", "[]"},
     {"https/page", NULL, "{'http':false}", "{'http':true}", "{'http':false}", "['plain HTTP']"},
     {"annotations/1", NULL, "{'of':'1','notes':'x'}", "{'of':'1','keyboard':'de'}",
      "{'of':'1','notes':'x','keyboard':'de'}", NULL},
