@@ -165,9 +165,10 @@ static int confirm(struct cli *cli, const char *who, const char *question)
 }
 
 /* Names what exists only on a member that is about to leave. Unless `yes` is set, it then asks if the
- * member is online. For one that is offline, it asks only a person, and only if something would be
- * lost, so that no script fails to lock out a stolen machine. */
-static int confirm_loss(struct cli *cli, const char *who, bool yes, const char *online_question)
+ * member is online. For one that is offline, it asks only a person, so that no script fails to lock
+ * out a stolen machine. If that person typed "revoke", it asks only if something would be lost. */
+static int confirm_loss(struct cli *cli, const char *who, bool yes, bool typed_revoke,
+                        const char *online_question)
 {
     json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     const json_t *node = cli_node_find(nodes, who);
@@ -176,7 +177,7 @@ static int confirm_loss(struct cli *cli, const char *who, bool yes, const char *
         return CLI_OK;
     if (node == NULL || is_online(node))
         return confirm(cli, who, online_question);
-    return cli_confirm(cli, !loses || cli->json || isatty(STDIN_FILENO) != 1,
+    return cli_confirm(cli, (typed_revoke && !loses) || cli->json || isatty(STDIN_FILENO) != 1,
                        "Revoke %s permanently?", cli_text(node, "name"));
 }
 
@@ -202,8 +203,8 @@ static int look_up(struct cli *cli, const char *who, struct former *old)
     }
     for (uint32_t i = 0; old->known && (member = admission_member_at(admin.log, i)) != NULL; i++) {
         struct ppn_node_id before = admission_replaced(admin.log, &member->id);
-        old->replaced |= ppn_node_id_equal(&before, &old->id) &&
-                         !ppn_node_id_equal(&member->id, &old->id);
+        old->replaced |=
+            ppn_node_id_equal(&before, &old->id) && !ppn_node_id_equal(&member->id, &old->id);
     }
     cli_admin_close(&admin);
     return code;
@@ -275,7 +276,7 @@ static int cmd_admit(struct cli *cli)
     int code = CLI_OK;
     if (given.replaces != NULL)
         code = confirm_loss(
-            cli, given.replaces, given.yes,
+            cli, given.replaces, given.yes, false,
             "It will no longer own the VMs that were created from it. Continue? [y/N] ");
     if (code != CLI_OK)
         return code;
@@ -395,8 +396,8 @@ static int cmd_revoke(struct cli *cli)
         return cli_finish(revoke_again(cli, cli->args[0]));
     if (given.vms == NULL)
         cli_warn_unseen(cli, cli->args[0]);
-    int code =
-        confirm_loss(cli, cli->args[0], given.yes || cli->json, "Remove it permanently? [y/N] ");
+    int code = confirm_loss(cli, cli->args[0], given.yes || cli->json, true,
+                            "Remove it permanently? [y/N] ");
     if (code != CLI_OK)
         return code;
     struct cli_revoked revoked = cli_revoked_before(cli, cli->args[0]);
