@@ -11,11 +11,13 @@
 #include "node/pool/owners.h"
 #include "node/tasks/task_history.h"
 #include "node/vms/directory.h"
+#include "node/vms/interruptions.h"
+#include "os/os_clock.h"
 #include "os/os_poll.h"
 #include "vm/host/vm_aside.h"
 #include "vm/host/vm_host.h"
 
-enum { CHECK_S = 5, SOON_MS = 500, ASK_AGAIN_S = 600 };
+enum { CHECK_S = 5, SOON_MS = 500, ASK_AGAIN_S = 600, FOLLOW_MS = 24 * 3600 * 1000 };
 
 void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm_info *old)
 {
@@ -79,7 +81,72 @@ static bool check_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
+/* ---- the verdict "interrupted" ---- */
+
+static bool is_takeover(const json_t *task, struct ppn_request_id *vm)
+{
+    return strcmp(ppn_json_text(task, "kind"), NODE_TAKEOVER_KIND) == 0 &&
+           ppn_request_id_parse(ppn_json_text(task, "vm_id"), vm) == PPN_OK;
+}
+
+/* Returns the epoch that the takeover began, or 0 if it has failed or is still running. */
+static uint64_t result_epoch(const json_t *task)
+{
+    return ppn_json_count(json_object_get(task, "result"), "epoch");
+}
+
+static bool was_interrupted(const json_t *task)
+{
+    return strcmp(ppn_json_text(json_object_get(task, "result"), "verdict"),
+                  NODE_TAKEOVER_INTERRUPTED) == 0;
+}
+
+/* The VM must have reached that epoch, or a member could fill the table with invented tasks. */
+static void record_verdict(const struct node_flows *flows, const json_t *task)
+{
+    struct ppn_request_id id;
+    if (!is_takeover(task, &id) || !was_interrupted(task))
+        return;
+
+    const struct ppn_ownership_record *record = node_owner_of(flows->pool, &id);
+    if (record != NULL && record->ended_unix_ms == 0 && result_epoch(task) <= record->epoch)
+        node_interruption_record(flows->ownership, &id, result_epoch(task));
+}
+
+static void record_own_verdicts(const struct node_flows *flows)
+{
+    for (struct node_task *task = NULL; (task = node_tasks_next(flows->tasks, task)) != NULL;) {
+        if (strcmp(node_task_kind_name(task), NODE_TAKEOVER_KIND) != 0)
+            continue;
+
+        json_auto_t *json = node_task_json(task);
+        record_verdict(flows, json);
+    }
+}
+
+/* Whether this node has just granted a takeover to another one. It then asks for the verdict,
+ * because that node may be rented, or run a release that records none. */
+static bool is_followed(const struct node_pool *pool, const struct ppn_ownership_record *record)
+{
+    return record != NULL && record->kind == PPN_OWNERSHIP_TAKEOVER &&
+           ppn_node_id_equal(&record->issuer, &pool->identity.id) &&
+           !ppn_node_id_equal(&record->node, &pool->identity.id) &&
+           record->granted_unix_ms > os_clock_wall().unix_ms - FOLLOW_MS;
+}
+
 /* ---- this node's VMs ---- */
+
+static bool may_expire(const struct ppn_vm_info *old)
+{
+    return old->status.state == PPN_VM_TRASHED &&
+           old->ownership.standing == PPN_STANDING_SUPERSEDED &&
+           old->status.protection.divergence != PPN_DIVERGENCE_CONFIRMED;
+}
+
+static bool is_aside(const struct node_pool *pool, const struct ppn_vm_info *old)
+{
+    return may_expire(old) && node_owner_of(pool, &old->id) == NULL;
+}
 
 /* Returns the record of the VM whose old disk this is, unless the disk is kept already. A disk
  * that its owner has given up with `ppn rm --lost` is ordinary trash. */
@@ -87,39 +154,78 @@ static const struct ppn_ownership_record *taken_by(const struct node_pool *pool,
                                                    const struct ppn_vm_info *old)
 {
     const struct ppn_ownership_record *record = node_owner_of(pool, &old->id);
-    bool open = old->status.state == PPN_VM_TRASHED &&
-                old->ownership.standing == PPN_STANDING_SUPERSEDED &&
-                old->status.protection.divergence != PPN_DIVERGENCE_CONFIRMED;
-    return open && record != NULL && record->kind != PPN_OWNERSHIP_LOST ? record : NULL;
+    return may_expire(old) && record != NULL && record->kind != PPN_OWNERSHIP_LOST ? record : NULL;
 }
 
 /* A fence needs no daemon, so the clocks are not asked about a VM that had one. That includes a VM
  * with --sync that has not been marked as POSSIBLE. */
 static bool was_written_later(const struct node_flows *flows, const struct ppn_vm_info *old,
-                              const struct ppn_ownership_record *record)
+                              const struct ppn_ownership_record *record, int64_t taken_unix_ms)
 {
     bool was_fenced =
-        record->kind == PPN_OWNERSHIP_FAILOVER ||
+        (record != NULL && record->kind == PPN_OWNERSHIP_FAILOVER) ||
         (old->config.protection.sync && old->status.protection.divergence == PPN_DIVERGENCE_NONE);
-    return !was_fenced && vm_host_found_written(flows->host, &old->id) > record->granted_unix_ms;
+    return !was_fenced && vm_host_found_written(flows->host, &old->id) > taken_unix_ms;
+}
+
+/* If the VM has changed owner again, only the task still has the time of the failover. */
+static void evaluate_by_task(const struct node_flows *flows, const struct ppn_vm_info *old,
+                             const json_t *task)
+{
+    const struct ppn_ownership_record *record = node_owner_of(flows->pool, &old->id);
+    int64_t began_unix_ms = (int64_t)ppn_json_count(task, "created_unix_ms");
+    bool moved_on = record == NULL || record->epoch > result_epoch(task);
+    if (was_interrupted(task) || (moved_on && was_written_later(flows, old, NULL, began_unix_ms)))
+        node_divergence_confirm(flows, old);
 }
 
 static void check_task(struct node_divergence *divergence, const json_t *task)
 {
     const struct node_flows *flows = divergence->flows;
-    const json_t *result = json_object_get(task, "result");
     struct ppn_request_id id;
     struct ppn_vm_info old;
-    if (strcmp(ppn_json_text(task, "kind"), "takeover") != 0 ||
-        ppn_request_id_parse(ppn_json_text(task, "vm_id"), &id) != PPN_OK ||
-        !vm_host_find(flows->host, &id, &old) || taken_by(flows->pool, &old) == NULL)
+    if (!is_takeover(task, &id))
         return;
 
-    if (!json_is_true(json_object_get(task, "finished")))
+    bool has_disk = vm_host_find(flows->host, &id, &old) && taken_by(flows->pool, &old) != NULL;
+    if (!json_is_true(json_object_get(task, "finished")) &&
+        (has_disk || is_followed(flows->pool, node_owner_of(flows->pool, &id))))
         divergence->ask_at = ppn_after(os_now(flows->pool->loop), ppn_seconds(CHECK_S));
-    else if (ppn_json_count(result, "epoch") == ppn_vm_epoch(&old.ownership) + 1 &&
-             strcmp(ppn_json_text(result, "verdict"), NODE_TAKEOVER_INTERRUPTED) == 0)
-        node_divergence_confirm(flows, &old);
+
+    record_verdict(flows, task);
+    if (has_disk && result_epoch(task) == ppn_vm_epoch(&old.ownership) + 1)
+        evaluate_by_task(flows, &old, task);
+}
+
+/* A disk that was set aside has lost its VM's id and epoch, but has the same name, and the same
+ * time in its id (vm_aside_id). Returns the last takeover of such a VM among `tasks`, or NULL. */
+static const json_t *last_takeover(const json_t *tasks, const struct ppn_vm_info *aside)
+{
+    const json_t *last = NULL;
+    int64_t aside_ms, vm_ms;
+    if (!ppn_request_id_time(&aside->id, &aside_ms))
+        return NULL;
+
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        const json_t *task = json_array_get(tasks, i);
+        struct ppn_request_id id;
+        if (is_takeover(task, &id) && ppn_request_id_time(&id, &vm_ms) && vm_ms == aside_ms &&
+            strcmp(ppn_json_text(task, "subject"), aside->config.name) == 0 &&
+            result_epoch(task) > result_epoch(last))
+            last = task;
+    }
+    return last;
+}
+
+static void check_asides(const struct node_flows *flows, const json_t *tasks)
+{
+    static struct ppn_vm_info infos[PPN_VMS_MAX];
+    uint32_t count = vm_host_list(flows->host, infos, PPN_VMS_MAX);
+    for (const struct ppn_vm_info *old = infos; old < infos + count; old++) {
+        const json_t *task = is_aside(flows->pool, old) ? last_takeover(tasks, old) : NULL;
+        if (task != NULL)
+            evaluate_by_task(flows, old, task);
+    }
 }
 
 static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *answer)
@@ -131,6 +237,7 @@ static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *an
         divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(CHECK_S));
     for (size_t i = 0; i < json_array_size(tasks); i++)
         check_task(divergence, json_array_get(tasks, i));
+    check_asides(divergence->flows, tasks);
     return true;
 }
 
@@ -167,17 +274,19 @@ static void ask_for_verdicts(struct node_divergence *divergence, uint64_t digest
                                                        .done = on_surveyed});
 }
 
-/* Returns whether only the failover's verdict can still keep this disk. */
+/* Returns whether only the failover's task can still keep this disk. */
 static bool check_trashed(const struct node_flows *flows, const struct ppn_vm_info *old)
 {
     const struct ppn_ownership_record *record = taken_by(flows->pool, old);
     bool ran = vm_host_ran_unconfirmed(flows->host, &old->id);
     if (ran && ppn_advice_unpack(&old->status.reason_advice).cause == PPN_CAUSE_REAPPEARED)
         vm_host_set_divergence(flows->host, &old->id, PPN_DIVERGENCE_CONFIRMED);
-    else if (record != NULL && (ran || was_written_later(flows, old, record)))
+    else if (record != NULL &&
+             (ran || was_written_later(flows, old, record, record->granted_unix_ms) ||
+              node_interruption_recorded(flows->pool, &old->id, ppn_vm_epoch(&old->ownership) + 1)))
         node_divergence_confirm(flows, old);
     else
-        return record != NULL;
+        return record != NULL || is_aside(flows->pool, old);
     return false;
 }
 
@@ -194,6 +303,11 @@ static void check_own(void *context)
         else if (!node_unconfirmed_runs_review(flows, info))
             os_timer_after(&divergence->own, ppn_ms(SOON_MS));
     }
+
+    const struct ppn_ownership_record *record;
+    for (uint32_t cursor = 0; (record = node_owner_next(flows->pool, &cursor)) != NULL;)
+        digest +=
+            is_followed(flows->pool, record) ? digest_of(record->grant, sizeof(record->grant)) : 0;
     if (digest != 0)
         ask_for_verdicts(divergence, digest);
 }
@@ -209,8 +323,10 @@ static void check_all(void *context)
     uint32_t cursor = 0;
     check_own(divergence);
     /* without a record, no VM has changed owner */
-    if (node_owner_next(divergence->flows->pool, &cursor) != NULL)
+    if (node_owner_next(divergence->flows->pool, &cursor) != NULL) {
+        record_own_verdicts(divergence->flows);
         node_vm_each(divergence->flows->directory, check_vm, divergence);
+    }
     os_timer_poll(&divergence->timer, ppn_seconds(CHECK_S));
 }
 

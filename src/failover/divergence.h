@@ -7,9 +7,9 @@
  *
  *   its guest ran while the replica's machine was out of reach    see unconfirmed_runs.h
  *   its guest was running, and not frozen, when the record came
- *   the disk was written after the failover's time                for a guest that had no daemon
+ *   the disk was written after the failover's time                also for a disk that 0.6.0 trashed
  *   a user overrode its lease with `ppn thaw`
- *   the verdict was "interrupted"                                 all members are asked
+ *   the verdict was "interrupted"                                 see node/vms/interruptions.h
  *   the verdict was "in-step", but it had no lease (POSSIBLE)
  *
  * Only the third compares the clocks of two machines, and a wrong clock cannot cancel the others.
@@ -22,8 +22,11 @@
  *   what happens                      then
  *   either daemon restarts            both work from what is stored, so the next check continues
  *   the takeover is still running     it is corrected once it has ended
- *   the verdict's machine is off      it is asked when it returns
- *   its task has been erased          only the old machine's own evidence counts */
+ *   the verdict's machine is dead,    any member passes on the interruption record
+ *     or has erased the task
+ *   it cannot sign that record        the member that granted the takeover asks it, and signs
+ *   nobody has signed it              all members are asked for their tasks
+ *   the VM has changed owner again    the failover's time comes from its task */
 
 #include "base/vm.h"
 #include "os/os_loop.h"

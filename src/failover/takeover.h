@@ -50,8 +50,6 @@ struct node_takeover_order;
 struct node_flows;
 struct node_takeovers;
 
-#define NODE_TAKEOVER_KIND "takeover"
-
 /* Registers the takeover task. Returns NULL if memory runs out. */
 struct node_takeovers *node_takeovers_open(const struct node_flows *flows);
 /* Call it after node_tasks_close. NULL is allowed. */

@@ -36,5 +36,6 @@ json_t *node_takeover_verdict_copy(json_t *json, const json_t *from);
 /* Returns a corrected copy of a takeover's result (divergence.h), or NULL if memory runs out. */
 json_t *node_takeover_verdict_diverged(const json_t *result, const char *old_node);
 
+#define NODE_TAKEOVER_KIND          "takeover" /* of its task */
 #define NODE_TAKEOVER_REPLAY_FAILED "replay-failed"
 #define NODE_TAKEOVER_INTERRUPTED   "interrupted"

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/selftest_id.h"
 #include "node/pool/owners.h"
+#include "node/pool/shared_settings.h"
 #include "node/vms/ownership_internal.h"
 #include "os/os_clock.h"
 #include "ownership/record.h"
@@ -13,23 +14,17 @@
 
 enum { HOUR_MS = 3600 * 1000 };
 
-static bool may_sign(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    struct node_member member;
-    return node_member_by_id(pool, id, &member) &&
-           (member.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
-}
-
 /* Another machine must really own the VM, or it could fill the table with invented ones. */
 static bool signs_for(const struct node_pool *pool, const struct node_vm *vm)
 {
-    if (!may_sign(pool, &pool->identity.id))
+    if (!node_shared_trusted(pool, &pool->identity.id))
         return false;
     if (ppn_node_id_equal(&vm->node, &pool->identity.id))
         return true;
 
     const struct ppn_ownership_record *record = node_owner_of(pool, &vm->info.id);
-    return !may_sign(pool, &vm->node) && !vm->info.partial && node_vm_trusted(pool, vm) &&
+    return !node_shared_trusted(pool, &vm->node) && !vm->info.partial &&
+           node_vm_trusted(pool, vm) &&
            ppn_vm_epoch(&vm->info.ownership) == (record != NULL ? record->epoch : 1);
 }
 
@@ -52,6 +47,19 @@ static struct ownership_removal_facts facts_of(const struct node_vm *vm, bool re
         .now_unix_ms = now_ms};
 }
 
+enum ppn_error node_removals_issue(struct node_ownership *ownership,
+                                   struct ppn_ownership_record *record, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = ownership->config.pool;
+    record->issuer = pool->identity.id;
+    ownership_sign(&pool->network, record, OWNERSHIP_GRANT, pool->identity.secret_key);
+
+    enum ppn_error error = node_ownership_refuse(node_ownership_check(pool, record, true), failure);
+    if (error != PPN_OK)
+        return error;
+    return node_ownership_write(ownership, record, node_ownership_push, NULL, NULL, failure);
+}
+
 void node_removals_review(struct node_ownership *ownership, const struct node_vm *vm, bool removing)
 {
     const struct node_pool *pool = ownership->config.pool;
@@ -68,12 +76,7 @@ void node_removals_review(struct node_ownership *ownership, const struct node_vm
         return;
 
     struct ppn_failure failure = {};
-    record.issuer = pool->identity.id;
-    ownership_sign(&pool->network, &record, OWNERSHIP_GRANT, pool->identity.secret_key);
-    enum ppn_error error =
-        node_ownership_refuse(node_ownership_check(pool, &record, true), &failure);
-    if (error == PPN_OK)
-        error = node_ownership_write(ownership, &record, node_ownership_push, NULL, NULL, &failure);
+    enum ppn_error error = node_removals_issue(ownership, &record, &failure);
     ppn_log(error == PPN_OK ? PPN_LOG_INFO : PPN_LOG_WARN, "vm-removal",
             "name=%s removed=%d text=\"%s\"", info->config.name, facts.removed, failure.text);
 }

@@ -8,7 +8,10 @@
 
 #include "base/log.h"
 #include "base/selftest_id.h"
+#include "vm/core/vm_recovery_point.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_trash_link.h"
 
 struct ppn_request_id vm_aside_id(const struct ppn_request_id *id,
                                   const struct ppn_vm_ownership *ownership)
@@ -118,6 +121,20 @@ void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *
     instance->vm.record.unconfirmed_epoch = ran ? ppn_vm_epoch(&instance->vm.record.ownership) : 0;
     instance->pending |= 1u << VM_UPDATE_PERSIST;
     vm_instance_continue(instance);
+}
+
+/* Seeding stores the time before it changes the disk, and links the disk only afterwards. */
+int64_t vm_last_written(const char *directory, const struct vm_record *record)
+{
+    int64_t unix_ms = 0;
+    if (record->status.state == PPN_VM_TRASHED) {
+        struct ppn_request_id aside = vm_aside_id(&record->id, &record->ownership);
+        struct ppn_request_id snapshot = vm_recovery_point_for_trash(&aside);
+        bool shared = vm_trash_link_find(directory, &snapshot);
+        if (vm_trash_data_time(directory, &snapshot, &unix_ms) || shared)
+            return unix_ms;
+    }
+    return vm_layer_written_unix_ms(directory, record->transit.overlays);
 }
 
 int64_t vm_host_found_written(const struct vm_host *host, const struct ppn_request_id *id)

@@ -33,6 +33,8 @@ void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *i
 bool vm_host_ran_unconfirmed(const struct vm_host *host, const struct ppn_request_id *id);
 void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *id, bool ran);
 
-/* When the VM's disk had last been written as the daemon started, which is before any check could
- * repair it. Returns 0 if that is unknown, or if the VM was in the trash then. */
+/* When the disk in this folder was last written, not counting the writes of a replica that has
+ * reused it. Returns 0 if that is unknown. */
+int64_t vm_last_written(const char *directory, const struct vm_record *record);
+/* The same time as the daemon found it at its start, before any job could write to the disk. */
 int64_t vm_host_found_written(const struct vm_host *host, const struct ppn_request_id *id);

@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_file.h"
-#include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_balloons.h"
@@ -572,9 +571,6 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
         return NULL;
     }
     vm_instance_read_snapshots(instance);
-    if (record->status.state != PPN_VM_TRASHED)
-        instance->found_written_unix_ms =
-            vm_layer_written_unix_ms(instance->directory, record->transit.overlays);
     os_timer_init(&instance->timer, host->loop, on_deadline, instance);
     os_timer_init(&instance->retry, host->loop, on_retry, instance);
     os_timer_init(&instance->write_again, host->loop, on_write_again, instance);

@@ -141,8 +141,10 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
         return PPN_OK;
     }
     vm_hardware_id_infer(&record);
-    if (!vm_instance_add(host, &record))
+    struct vm_instance *instance = vm_instance_add(host, &record);
+    if (!instance)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    instance->found_written_unix_ms = vm_last_written(directory, &record);
     return PPN_OK;
 }
 
