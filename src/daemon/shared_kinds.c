@@ -44,8 +44,8 @@ const struct shared_kind node_shared_kinds[] = {
     {"alerts/", RULES(.title = "the alert channel", BY_NAME)},
     {"backup-deletion/",
      RULES(.title = "the request to delete the backups of", .title_key = "name")},
-    {"backup-place/", RULES(.removal = SHARED_REMOVAL_LOSES, .title = "the backup destination",
-                            .title_key = "location")},
+    {"backup-place/", RULES(.removal = SHARED_REMOVAL_LOSES, .prevailing = "encrypted",
+                            .title = "the backup destination", .title_key = "location")},
     {"backup-verify-limit/", RULES(.title = "the limit for verifying a backup destination")},
     {"blocked-device/", RULES(.removal = SHARED_REMOVAL_LOSES, .title = "the block of a device")},
     {"https/authority", RULES(.title = "the certificate authority")},
@@ -53,6 +53,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"upgrade/feed", RULES(.title = "the release feed")},
 
     /* What is named after its content, and so cannot conflict. */
+    {"backup-key-erased/", &automatic},
     {"backup-phrase/", &automatic},
     {"passkey/", &automatic},
     {"recovery/", &automatic},

@@ -207,12 +207,26 @@ static json_t *last_of(const struct shared_version *version)
     return json_object_get(version->history, "last");
 }
 
+static bool prevails(const struct shared_rules *rules, const json_t *value, const json_t *other)
+{
+    return rules->prevailing != NULL && json_object_get(value, rules->prevailing) != NULL &&
+           other != NULL && json_object_get(other, rules->prevailing) == NULL;
+}
+
+/* Whether the newest change is from a record that carried no history. */
+static bool ends_without_history(const struct shared_version *version)
+{
+    return shared_dots_newest(last_of(version)) <= ppn_json_count(version->history, "floor");
+}
+
 bool shared_includes(const struct shared_rules *rules, const struct shared_version *version,
                      const struct shared_version *other)
 {
     if (other->history == NULL)
         return true;
     if (rules->removal == SHARED_REMOVAL_IS_FINAL && other->value == NULL && version->value != NULL)
+        return false;
+    if (prevails(rules, other->value, version->value) && ends_without_history(version))
         return false;
     return shared_history_has_all(version->history, last_of(other));
 }
@@ -287,6 +301,10 @@ static uint64_t revision_of(const struct shared_rules *rules, const struct share
 static const struct shared_version *choose_version(const struct merging *merging)
 {
     const struct shared_version *higher = merging->higher, *lower = merging->lower;
+    if (prevails(merging->rules, higher->value, lower->value))
+        return higher;
+    if (prevails(merging->rules, lower->value, higher->value))
+        return lower;
     if ((higher->value == NULL) != (lower->value == NULL))
         return (lower->value != NULL) == (merging->rules->removal == SHARED_REMOVAL_LOSES) ? lower
                                                                                            : higher;

@@ -40,6 +40,9 @@ struct shared_rules {
      * whose key was changed later wins. */
     const char *identity;
     enum shared_removal removal;
+    /* A value that has this key wins a conflict with one that does not. That includes a later value
+     * from 0.6.0, which cannot read such a value, and so did not mean to replace it. */
+    const char *prevailing;
     /* Drops from a merged value what its fields cannot have together. Returns the title of the
      * field that it changed, or NULL. */
     const char *(*repair)(json_t *value);

@@ -159,6 +159,28 @@ Test(rules, an_older_release_replaces_earlier_changes_but_brings_no_person_back)
         shared_version_free(versions[i]);
 }
 
+Test(rules, an_older_release_does_not_replace_an_encrypted_password)
+{
+    const struct shared_rules *rules = shared_rules_of(node_shared_kinds, "backup-place/1");
+    struct shared_version clear = without_history(BUCKET, dot_of(1, 10)), merged;
+    struct shared_version encrypted = without_history("{'encrypted':'ab'}", dot_of(1, 10));
+    struct shared_version old = without_history("{'password':'new'}", dot_of(2, 30));
+    struct shared_version forgotten = changed(rules, &encrypted, NULL, dot_of(1, 20));
+    struct shared_version added = changed(rules, &forgotten, BUCKET, dot_of(1, 25));
+    json_auto_t *conflict = NULL;
+    cr_expect(shared_includes(rules, &encrypted, &clear) && shared_includes(rules, &old, &clear));
+    cr_expect(shared_includes(rules, &added, &encrypted));
+
+    cr_assert_not(shared_includes(rules, &old, &encrypted));
+    cr_assert(shared_merge(rules, &old, &encrypted, &merged, &conflict));
+    cr_expect(json_equal(merged.value, encrypted.value) && conflict != NULL);
+    cr_expect(shared_includes(rules, &merged, &old));
+
+    struct shared_version *versions[] = {&clear, &encrypted, &old, &forgotten, &added, &merged};
+    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++)
+        shared_version_free(versions[i]);
+}
+
 static void grant(struct shared_version *person, uint8_t machine, uint32_t first, uint32_t count)
 {
     json_auto_t *value = parse("{'name':'anna','vms':[],'operate':[]}");
