@@ -5,7 +5,7 @@ import type { Machine, Problem, Task, Vm, WhatIf } from "../src/api/schema.ts";
 import { troubleFirst } from "../src/lib/states.ts";
 import { hostsOf, hostUrgency, vmUrgency } from "../src/screens/home/placement.ts";
 import { allRisks } from "../src/screens/home/risks.ts";
-import { isNewPool, repeatsStep, stepsDone } from "../src/screens/home/setup.ts";
+import { isNewPool, offersEncryption, repeatsStep, stepsDone } from "../src/screens/home/setup.ts";
 import { poolStatus, summary } from "../src/screens/home/status.ts";
 import { applyEvents, type Pool } from "../src/store/pool.ts";
 import { named, poolOf } from "./pools.ts";
@@ -98,6 +98,15 @@ test("a restore is the status until it has finished, and its destination ticks t
   assert.deepEqual(
     hints.map((hint) => repeatsStep(hint, done)),
     [false, true, false],
+  );
+});
+
+test("encryption is offered while it is off and two own machines could unlock each other", () => {
+  const offered = (on: boolean, ...ways: ("paper" | "swap" | "rented")[]) =>
+    offersEncryption({ on, nodes: ways.map((opens) => ({ opens })) });
+  assert.deepEqual(
+    [offered(false, "paper", "swap"), offered(false, "paper"), offered(false, "paper", "rented"), offered(true, "paper", "paper")],
+    [true, false, false, false],
   );
 });
 

@@ -7,6 +7,7 @@ import { Icon, type IconName, LinkButton } from "../../ui/index.ts";
 import { ProblemList } from "../problems/ProblemList.tsx";
 import { Releases } from "../releases/Releases.tsx";
 import { Checklist } from "./Checklist.tsx";
+import { EncryptionOffer } from "./EncryptionOffer.tsx";
 import { PoolMap } from "./PoolMap.tsx";
 import { allRisks } from "./risks.ts";
 import { repeatsStep } from "./setup.ts";
@@ -62,6 +63,7 @@ export function Home() {
     <div class="page">
       <Status />
       {setupFirst ? [checklist, problems] : [problems, checklist]}
+      <EncryptionOffer />
       <Releases onlyNews />
       <PoolMap />
     </div>

@@ -1,5 +1,5 @@
 // The checklist of a new pool. Each step is ticked from the pool's state, so it also counts if it was done elsewhere. Pure.
-import type { Problem, Selftest } from "../../api/schema.ts";
+import type { Encryption, Problem, Selftest } from "../../api/schema.ts";
 import type { Pool } from "../../store/pool.ts";
 import { members, ownersVms } from "./status.ts";
 
@@ -41,4 +41,9 @@ export function repeatsStep({ code, severity }: Problem, done: Done | undefined)
   ]);
   const step = steps.get(code);
   return severity === "info" && step !== undefined && !done?.[step];
+}
+
+/** Two own machines unlock each other, so encryption then needs no recovery phrase after a reboot. */
+export function offersEncryption({ on, nodes }: { on: boolean; nodes: Pick<Encryption["nodes"][number], "opens">[] }): boolean {
+  return !on && nodes.filter(({ opens }) => opens !== "rented").length > 1;
 }

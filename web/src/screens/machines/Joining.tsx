@@ -32,7 +32,7 @@ function EncryptionOffer({ whose }: { whose: Whose }) {
   return (
     <Note>
       When this machine has joined, turn on encryption, so that a thief can read neither new VMs nor your backups. Press e on the screen of
-      PPN OS, or run <code>sudo ppn encryption on</code> on Debian.
+      PPN OS, or run <code>sudo ppn setup</code> on Debian.
     </Note>
   );
 }
