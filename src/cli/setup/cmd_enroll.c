@@ -423,9 +423,8 @@ static int run(struct enroll *enroll, bool json)
     if (code == CLI_OK)
         code = settle_consent(enroll, !json && enroll->cli->terminal && isatty(STDIN_FILENO) == 1);
     if (code == CLI_OK && cli_encryption_ask_after_join(enroll->cli, before))
-        code = setup_encryption_apply(
-            enroll->cli, &(struct setup_encryption){.sets_default = true, .by_default = true},
-            true);
+        code =
+            setup_encryption_apply(enroll->cli, &(struct setup_encryption){.accepted = true}, true);
     return code;
 }
 

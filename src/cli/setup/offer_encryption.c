@@ -117,15 +117,15 @@ int setup_encryption_apply(struct cli *cli, const struct setup_encryption *choic
 {
     json_t *state = asks || choice->sets_default ? cli_fetch(cli, "/v1/encryption") : NULL;
     bool on = cli_flag(state, "on");
-    bool sets = choice->sets_default && (choice->by_default || on);
-    bool by_default = choice->by_default;
+    bool accepted = choice->accepted;
     asks = asks && !cli->json && cli_encryption_self(state) != NULL && !self_opens(state, "rented");
-    if (asks && !choice->sets_default && cli_encryption_may_offer(state))
-        sets = by_default = cli_encryption_ask(state);
+    if (asks && !accepted && !choice->sets_default && cli_encryption_may_offer(state))
+        accepted = cli_encryption_ask(state);
     json_decref(state);
+    bool sets = accepted || (choice->sets_default && (choice->by_default || on));
     int code = settle_swap(cli, choice->swap, asks && (on || sets));
     if (code == CLI_OK && sets)
-        code = set_default(cli, by_default);
+        code = accepted ? cli_encryption_accept(cli) : set_default(cli, choice->by_default);
     if (code != CLI_OK && sets)
         (void)fprintf(stderr, "The rest is set up. To try that again: %s\n",
                       host_runs_os() ? "press p, then e" : "sudo ppn setup");

@@ -9,6 +9,7 @@ enum setup_swap_choice { SETUP_SWAP_ASK, SETUP_SWAP_ENCRYPT, SETUP_SWAP_OFF, SET
 
 struct setup_encryption {
     bool sets_default, by_default; /* --encrypt or --no-encrypt */
+    bool accepted;                 /* the user has already accepted the offer */
     enum setup_swap_choice swap;
 };
 
