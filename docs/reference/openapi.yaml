@@ -2765,6 +2765,20 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/Empty' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/backup-key-files/{id}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string }, description: A destination's `ssh_key_id` }
+    delete:
+      operationId: backup_key_erased
+      summary: Records that the client has erased its copy of a destination's SSH key
+      description: In a pool with encryption, the problem `backup-secrets` stays until this is recorded.
+      responses:
+        "200":
+          description: It is recorded
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Empty' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/backup-places/{key}/loss:
     parameters:
       - { name: key, in: path, required: true, schema: { type: string } }

@@ -410,10 +410,10 @@ static enum ppn_error store(struct node_repository_change *change, enum stage st
 
     json_t *value = stage != FORGET
                         ? node_secrets_protect(change->backups, &change->repo, change->was_clear,
-                                               restic_repository_json(&change->repo))
+                                               restic_repository_json(&change->repo), failure)
                         : NULL;
     if (value == NULL && stage != FORGET)
-        return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+        return failure->code;
     change->stage = stage;
     if (stage == PUBLISH)
         node_protection_added(change->backups, &change->repo, change->checked);

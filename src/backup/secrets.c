@@ -19,6 +19,7 @@
 enum {
     POLL_S = 5,
     BUSY_MS = 250,
+    ENTERED_MAX = 64,    /* above the number of destinations and views */
     SHEET_MS = 30 * 1000 /* how long a client may take to fetch a new destination's sheet */
 };
 
@@ -91,7 +92,7 @@ enum ppn_error node_secrets_complete(const struct node_backups *backups, json_t 
     const json_t *setting = find_setting(backups, ppn_json_text(destination, "location"));
     if (setting == NULL)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the pool has forgotten this destination");
-    json_auto_t *clear = secrets_decrypt(backups->flows->host, setting);
+    json_auto_t *clear = secrets_decrypt(backups->secrets, setting);
     if (clear == NULL)
         return explain_missing(backups, setting, failure);
 
@@ -156,23 +157,66 @@ static bool take_key(const struct node_secrets *secrets, struct ppn_vm_lock *loc
     return vm_keys_make(host_of(secrets), false, lock, key, &(struct ppn_failure){}) == PPN_OK;
 }
 
+/* Returns false if this machine does not know the pool key. */
+static bool wrap_new_key(const struct node_secrets *secrets, struct ppn_vm_lock *lock,
+                         struct vm_key *key)
+{
+    struct keys_pool_public pool_key;
+
+    vm_key_new(key);
+    return node_keys_public(secrets->backups->flows->keys, &pool_key) &&
+           vm_key_lock(key, &pool_key, false, lock) == PPN_OK;
+}
+
+/* A machine that cannot hold keys can still wrap one. It keeps the secrets in memory, so that the
+ * recovery sheet opens the destination there. Without the pool key, the stored setting stays. */
+static json_t *protect_without_key(struct node_secrets *secrets, json_t *clear,
+                                   struct ppn_failure *failure)
+{
+    struct ppn_vm_lock lock;
+    struct vm_key key;
+    json_auto_t *value =
+        wrap_new_key(secrets, &lock, &key)
+            ? secrets_encrypt(clear, &lock, &key)
+            : json_deep_copy(find_setting(secrets->backups, ppn_json_text(clear, "location")));
+    sodium_memzero(&key, sizeof(key));
+    if (value == NULL) {
+        (void)secrets_explain(secrets->backups->flows->pool,
+                              &secrets->backups->flows->pool->identity.id, SECRETS_LOCKED, failure);
+        return NULL;
+    }
+
+    if (json_object_size(secrets->entered) >= ENTERED_MAX)
+        (void)json_object_del(secrets->entered,
+                              json_object_iter_key(json_object_iter(secrets->entered)));
+    return json_object_set(secrets->entered, ppn_json_text(value, "encrypted"), clear) == 0
+               ? json_incref(value)
+               : NULL;
+}
+
 /* A new destination starts clear if a machine is locked, because its sheet may be printed there. */
 json_t *node_secrets_protect(const struct node_backups *backups,
-                             const struct restic_repository *repo, bool was_clear, json_t *value)
+                             const struct restic_repository *repo, bool was_clear, json_t *value,
+                             struct ppn_failure *failure)
 {
-    const struct node_secrets *secrets = backups->secrets;
+    struct node_secrets *secrets = backups->secrets;
+    json_auto_t *clear = value;
     struct ppn_node_id member;
     struct ppn_vm_lock lock;
     struct vm_key key;
     bool encrypts = repo->encrypted_by != NULL ||
                     (!was_clear && secrets_all_are_ready(secrets) &&
                      secrets_obstacle(secrets, repo, &member) == BACKUP_SECRETS_NO_OBSTACLE);
-    if (value == NULL || !encrypts || !take_key(secrets, &lock, &key))
-        return value;
 
-    json_t *encrypted = secrets_encrypt(value, &lock, &key);
+    (void)ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (clear == NULL || !encrypts)
+        return json_incref(clear);
+    if (!take_key(secrets, &lock, &key))
+        return repo->encrypted_by != NULL ? protect_without_key(secrets, clear, failure)
+                                          : json_incref(clear);
+
+    json_t *encrypted = secrets_encrypt(clear, &lock, &key);
     sodium_memzero(&key, sizeof(key));
-    json_decref(value);
     return encrypted;
 }
 
@@ -201,12 +245,8 @@ static bool is_due(const struct node_secrets *secrets, const struct node_shared_
  * new too, because the old recovery phrase opens the old one. */
 static enum ppn_error release_fresh_key(struct node_secrets *secrets, struct vm_key *key)
 {
-    struct keys_pool_public pool_key;
-
     if (!is_for_current_key(secrets, &secrets->fresh)) {
-        vm_key_new(key);
-        bool wrapped = node_keys_public(secrets->backups->flows->keys, &pool_key) &&
-                       vm_key_lock(key, &pool_key, false, &secrets->fresh) == PPN_OK;
+        bool wrapped = wrap_new_key(secrets, &secrets->fresh, key);
         sodium_memzero(key, sizeof(*key));
         if (!wrapped)
             return PPN_ERROR_INVALID;
@@ -217,7 +257,7 @@ static enum ppn_error release_fresh_key(struct node_secrets *secrets, struct vm_
 static void encrypt_setting(const struct node_secrets *secrets,
                             const struct node_shared_entry *entry, const struct vm_key *key)
 {
-    json_auto_t *clear = secrets_decrypt(host_of(secrets), entry->value);
+    json_auto_t *clear = secrets_decrypt(secrets, entry->value);
     json_auto_t *value = clear != NULL ? secrets_encrypt(clear, &secrets->fresh, key) : NULL;
 
     if (value != NULL && node_shared_reencode(secrets->backups->shared, entry->name, value))
@@ -274,6 +314,7 @@ static void on_poll(void *context)
     if (pool->phase == NODE_MEMBER && node_shared_trusted(pool, &pool->identity.id)) {
         busy |= encrypt_settings(secrets);
         secrets_report_own(secrets);
+        secrets_erase_web_key(secrets);
     }
     if (busy)
         os_timer_after(&secrets->timer, ppn_ms(BUSY_MS));
@@ -292,6 +333,9 @@ struct node_secrets *node_secrets_open(struct node_backups *backups)
         return NULL;
 
     secrets->backups = backups;
+    secrets->entered = json_object();
+    secrets->erasure =
+        (struct node_shared_erasure){.marker = "backup-secrets-erased", .wake = &secrets->timer};
     secrets->watch = (struct node_shared_watch){.changed = poll_soon, .context = secrets};
     node_shared_watch(backups->shared, &secrets->watch);
     os_timer_init(&secrets->timer, backups->flows->pool->loop, on_poll, secrets);
@@ -305,7 +349,8 @@ void node_secrets_close(struct node_secrets *secrets)
     if (secrets == NULL)
         return;
 
-    secrets_erase_stop(secrets);
+    node_shared_erase_stop(&secrets->erasure);
+    json_decref(secrets->entered);
     node_shared_unwatch(secrets->backups->shared, &secrets->watch);
     os_timer_stop(&secrets->timer);
     free(secrets);

@@ -6,7 +6,6 @@
  * states:
  *
  *   clear --the pool has a key, and there is no obstacle--> encrypted --a rotation--> encrypted again
- *   encrypted --the owner enters the secrets on a machine that cannot hold keys--> clear
  *
  * A setting is encrypted with a key of its own, which is wrapped, released and held like that of a VM
  * (vm/host/vm_keys.h). Every trusted machine asks for it in advance. A machine that does not get it is
@@ -18,9 +17,12 @@
  *   2. Such a replacement never undoes a change by the owner (node_shared_reencode).
  *   3. Every member can read the encrypted form before it is first written, also after a rollback.
  *   4. The recovery sheet and the escrow (escrow.h) do not depend on any of this.
+ *   5. An encrypted setting never becomes clear again.
  *
  *   failure                           result
  *   the machine is locked             its jobs fail with UNREACHABLE; a server is left to the others
+ *   a machine cannot hold keys        secrets that are entered there work until its daemon stops
+ *   0.6.0 adds the destination again  the encrypted setting stays, and a conflict is reported
  *   a machine is off                  it has the clear setting until it returns; a problem says so
  *   two machines encrypt at once      one setting wins, and the other machine asks for its key
  *   the daemon or the power           the old values are erased after the next start
@@ -40,10 +42,12 @@ struct node_backups;
 /* Reads a setting in either form. On a locked machine it succeeds without the secrets. */
 bool node_secrets_read(const struct node_backups *backups, const json_t *value,
                        struct restic_repository *repo);
-/* Returns the form in which to store `value`, the JSON of `repo`, or NULL if memory runs out. Takes
- * ownership of `value`. `was_clear` means that it replaces a clear setting, so invariant 1 applies. */
+/* Returns the form in which to store `value`, the JSON of `repo`. Takes ownership of `value`.
+ * `was_clear` means that it replaces a clear setting, so invariant 1 applies. `failure` is valid only
+ * if the result is NULL. */
 json_t *node_secrets_protect(const struct node_backups *backups,
-                             const struct restic_repository *repo, bool was_clear, json_t *value);
+                             const struct restic_repository *repo, bool was_clear, json_t *value,
+                             struct ppn_failure *failure);
 
 /* ---- locked machines ---- */
 

@@ -4,6 +4,8 @@
 #include <sodium.h>
 #include <stdio.h>
 
+#include "backup/key_file.h"
+#include "backup/restic/restic_key_file.h"
 #include "backup/secrets.h"
 #include "backup/secrets_state.h"
 #include "base/hash.h"
@@ -14,13 +16,6 @@
 #include "os/os_erase.h"
 #include "os/os_file.h"
 #include "os/os_worker.h"
-#include "store/store_erase.h"
-
-enum { RETRY_S = 60 };
-
-/* In the table META: the hash of the clear settings at the last erasure. It is deleted when they
- * change. */
-static const char marker[] = "backup-secrets-erased";
 
 static uint64_t hash_settings(const struct node_shared *shared, bool clear)
 {
@@ -38,7 +33,8 @@ static uint64_t hash_settings(const struct node_shared *shared, bool clear)
 
 struct sweep {
     char folder[OS_PATH_MAX];
-    json_t *texts; /* what to erase from the old stores; NULL for the SSH keys */
+    const char *file; /* the key file to erase in each subfolder, or NULL */
+    json_t *texts;    /* otherwise, what to erase from the old stores */
     struct ppn_failure failure;
 };
 
@@ -48,7 +44,7 @@ static bool erase_key_file(void *context, const char *name)
     char work[OS_PATH_MAX], path[OS_PATH_MAX];
 
     if (os_path_join(work, sizeof(work), sweep->folder, name) == PPN_OK &&
-        os_path_join(path, sizeof(path), work, "ssh-key") == PPN_OK && os_file_exists(path))
+        os_path_join(path, sizeof(path), work, sweep->file) == PPN_OK && os_file_exists(path))
         (void)os_erase_file(path, &sweep->failure);
     return true;
 }
@@ -89,12 +85,14 @@ static void on_swept(void *context, bool cancelled)
     free(sweep);
 }
 
-static bool begin_sweep(const struct node_pool *pool, const char *folder, json_t *texts)
+static bool begin_sweep(const struct node_pool *pool, const char *folder, const char *file,
+                        json_t *texts)
 {
     struct sweep *sweep = calloc(1, sizeof(*sweep));
     if (sweep == NULL)
         return false;
 
+    sweep->file = file;
     sweep->texts = json_incref(texts);
     if (os_path_join(sweep->folder, sizeof(sweep->folder), pool->options.state_dir, folder) ==
             PPN_OK &&
@@ -106,7 +104,24 @@ static bool begin_sweep(const struct node_pool *pool, const char *folder, json_t
 
 void secrets_erase_key_files(const struct node_pool *pool)
 {
-    (void)begin_sweep(pool, "backup/places", NULL);
+    (void)begin_sweep(pool, "backup/places", "ssh-key", NULL);
+}
+
+/* The web UI runs `ppn` with a home folder in the state directory. The note comes first, because
+ * nothing would identify the key after a crash between the two steps. */
+void secrets_erase_web_key(const struct node_secrets *secrets)
+{
+    const struct node_backups *backups = secrets->backups;
+    char path[OS_PATH_MAX], id[RESTIC_REPOSITORY_KEY_TEXT];
+    if (os_path_join(path, sizeof(path), backups->flows->pool->options.state_dir,
+                     "home/.config/ppn/" RESTIC_KEY_FILE) != PPN_OK ||
+        !restic_key_file_id(path, id))
+        return;
+
+    if (node_key_file_is_erased(backups, id))
+        (void)begin_sweep(backups->flows->pool, "home/.config", RESTIC_KEY_FILE, NULL);
+    else
+        (void)!node_key_file_note_erased(backups, id, NULL, NULL, &(struct ppn_failure){});
 }
 
 /* Adds each secret as "FIELD":"VALUE", the way a clear setting has it. A short password alone could
@@ -126,126 +141,31 @@ static void erase_old_stores(struct node_secrets *secrets)
     const struct node_backups *backups = secrets->backups;
     uint64_t encrypted = hash_settings(backups->shared, false);
     struct node_shared_entry entry;
-    if (encrypted == secrets->erasure.searched)
+    if (encrypted == secrets->searched)
         return;
 
     json_auto_t *texts = json_array();
     for (uint32_t cursor = 0; secrets_next(backups->shared, &cursor, &entry);) {
-        json_auto_t *clear = secrets_decrypt(backups->flows->host, entry.value);
+        json_auto_t *clear = secrets_decrypt(secrets, entry.value);
         if (clear == NULL)
             return;
         if (!secrets_are_clear(entry.value))
             add_texts(clear, texts);
     }
-    if (texts != NULL && begin_sweep(backups->flows->pool, ".", texts))
-        secrets->erasure.searched = encrypted;
-}
-
-/* ---- the store ---- */
-
-struct secrets_call {
-    struct node_secrets *secrets; /* NULL if the answer no longer matters */
-};
-
-static void write_marker(const struct node_secrets *secrets)
-{
-    const struct secrets_erasure *erasure = &secrets->erasure;
-    struct ppn_slice key = ppn_slice(marker, strlen(marker));
-    struct store_batch batch;
-
-    store_batch_init(&batch);
-    if (erasure->done)
-        store_batch_put(&batch, STORE_META, key,
-                        ppn_slice(&erasure->clear, sizeof(erasure->clear)));
-    else
-        store_batch_delete(&batch, STORE_META, key);
-    store_commit(secrets->backups->flows->pool->store, &batch, NULL, NULL);
-}
-
-static bool has_marker(const struct node_secrets *secrets, uint64_t clear)
-{
-    uint64_t stored = 0;
-    size_t size;
-
-    return store_get_copy(secrets->backups->flows->pool->store, STORE_META,
-                          ppn_slice(marker, strlen(marker)), &stored, sizeof(stored),
-                          &size) == PPN_OK &&
-           stored == clear;
-}
-
-static void on_erased(void *context, enum ppn_error error)
-{
-    struct node_secrets *secrets = ((struct secrets_call *)context)->secrets;
-    free(context);
-    if (secrets == NULL)
-        return;
-
-    struct secrets_erasure *erasure = &secrets->erasure;
-    ppn_log(error == PPN_OK ? PPN_LOG_INFO : PPN_LOG_WARN, "backup-secrets", "erased=%s",
-            ppn_error_name(error));
-    erasure->call = NULL;
-    erasure->done = error == PPN_OK;
-    erasure->failed = error != PPN_OK;
-    if (erasure->done)
-        write_marker(secrets);
-    else
-        erasure->retry_at =
-            ppn_after(os_now(secrets->backups->flows->pool->loop), ppn_seconds(RETRY_S));
-    os_timer_after(&secrets->timer, ppn_ms(0));
-}
-
-void secrets_erase_stop(struct node_secrets *secrets)
-{
-    if (secrets->erasure.call != NULL)
-        secrets->erasure.call->secrets = NULL;
-    secrets->erasure.call = NULL;
-}
-
-/* Removals count too, and so do the values that a machine drops when it becomes rented. */
-static bool all_are_written(const struct node_backups *backups)
-{
-    const struct ppn_node_id *self = &backups->flows->pool->identity.id;
-    struct wire_shared record;
-
-    for (uint32_t i = 0; node_shared_record(backups->shared, i, self, &record); i++)
-        if ((ppn_begins(record.name, NODE_REPOSITORY_PREFIX) ||
-             ppn_begins(record.name, NODE_VIEW_PREFIX)) &&
-            !node_shared_is_written(backups->shared, record.name))
-            return false;
-    return true;
-}
-
-static void begin_erasure(struct node_secrets *secrets)
-{
-    struct secrets_erasure *erasure = &secrets->erasure;
-    const struct node_pool *pool = secrets->backups->flows->pool;
-    if (erasure->done || erasure->call != NULL || !ppn_due(erasure->retry_at, os_now(pool->loop)))
-        return;
-
-    erasure->call = all_are_written(secrets->backups) ? malloc(sizeof(*erasure->call)) : NULL;
-    if (erasure->call == NULL)
-        return;
-    erasure->call->secrets = secrets;
-    store_erase_old_values(pool->store, on_erased, erasure->call);
+    if (texts != NULL && begin_sweep(backups->flows->pool, ".", NULL, texts))
+        secrets->searched = encrypted;
 }
 
 enum secrets_disk secrets_erase(struct node_secrets *secrets)
 {
-    struct secrets_erasure *erasure = &secrets->erasure;
-    uint64_t clear = hash_settings(secrets->backups->shared, true);
+    static const char *const prefixes[] = {NODE_REPOSITORY_PREFIX, NODE_VIEW_PREFIX, NULL};
+    const struct node_backups *backups = secrets->backups;
+    uint64_t clear = hash_settings(backups->shared, true);
 
-    if (!erasure->known || clear != erasure->clear) {
-        secrets_erase_stop(secrets);
-        erasure->done = !erasure->known && has_marker(secrets, clear);
-        erasure->known = true;
-        erasure->clear = clear;
-        if (!erasure->done)
-            write_marker(secrets);
-    }
-    begin_erasure(secrets);
+    node_shared_erase(&secrets->erasure, backups->flows->pool, backups->shared, prefixes, clear);
     erase_old_stores(secrets);
 
-    if (erasure->failed)
+    if (secrets->erasure.failed)
         return SECRETS_STUCK;
-    return erasure->done && clear == 0 ? SECRETS_ERASED : SECRETS_CLEAR;
+    return secrets->erasure.done && clear == 0 ? SECRETS_ERASED : SECRETS_CLEAR;
 }

@@ -90,14 +90,14 @@ json_t *secrets_encrypt(const json_t *clear, const struct ppn_vm_lock *lock,
     return complete ? json_incref(value) : NULL;
 }
 
-json_t *secrets_decrypt(struct vm_host *host, const json_t *value)
+json_t *secrets_decrypt(const struct node_secrets *secrets, const json_t *value)
 {
     struct ppn_vm_lock lock;
     struct vm_key key;
     if (!secrets_lock_of(value, &lock))
         return json_deep_copy(value);
-    if (!vm_keys_have(host, &lock, &key))
-        return NULL;
+    if (!vm_keys_have(secrets->backups->flows->host, &lock, &key))
+        return json_deep_copy(json_object_get(secrets->entered, ppn_json_text(value, "encrypted")));
 
     json_t *clear = decrypt_json(ppn_json_text(value, "encrypted"), &key);
     sodium_memzero(&key, sizeof(key));
@@ -111,7 +111,7 @@ bool node_secrets_read(const struct node_backups *backups, const json_t *value,
     if (!secrets_lock_of(value, &lock))
         return restic_repository_read(value, repo) && !restic_repository_is_locked(repo);
 
-    json_auto_t *known = secrets_decrypt(backups->flows->host, value);
+    json_auto_t *known = secrets_decrypt(backups->secrets, value);
     if (known == NULL) {
         known = json_deep_copy(value);
         (void)json_object_update_new(known, json_pack("{s:i, s:b}", "version", 1, "locked", true));

@@ -7,6 +7,7 @@
 #include "backup/flow.h"
 #include "backup/restic/restic_repository.h"
 #include "encryption/keys/core/vm_key.h"
+#include "node/pool/shared_erase.h"
 #include "node/pool/shared_settings.h"
 
 /* Reports store these numbers. */
@@ -21,15 +22,6 @@ struct secrets_report {
     bool waits; /* it would encrypt a setting, but the pool does not release its key */
 };
 
-struct secrets_erasure {
-    struct secrets_call *call; /* the running erasure of the store, or NULL */
-    uint64_t clear;            /* a hash of the settings that are clear */
-    bool known;                /* whether `clear` is set */
-    bool done, failed;         /* whether the store has only these, or could not be erased */
-    struct ppn_instant retry_at;
-    uint64_t searched; /* a hash of the settings whose secrets the old stores no longer have */
-};
-
 struct node_secrets {
     struct node_backups *backups;
     struct node_shared_watch watch;
@@ -37,7 +29,11 @@ struct node_secrets {
     struct secrets_report own;
     uint64_t unlocks;
     struct ppn_vm_lock fresh; /* the key for the next setting that this machine replaces */
-    struct secrets_erasure erasure;
+    /* The clear form of the settings that were entered here while the machine could not hold their
+     * key. Each is listed under its field "encrypted". */
+    json_t *entered;
+    struct node_shared_erasure erasure;
+    uint64_t searched; /* a hash of the settings whose secrets the old stores no longer have */
 };
 
 /* ---- secrets_setting.c: the stored form ---- */
@@ -55,7 +51,7 @@ bool secrets_lock_of(const json_t *value, struct ppn_vm_lock *lock);
 json_t *secrets_encrypt(const json_t *clear, const struct ppn_vm_lock *lock,
                         const struct vm_key *key);
 /* Returns the clear form of any setting, or NULL if its key is not here. */
-json_t *secrets_decrypt(struct vm_host *host, const json_t *value);
+json_t *secrets_decrypt(const struct node_secrets *secrets, const json_t *value);
 
 /* ---- secrets_members.c ---- */
 
@@ -76,6 +72,7 @@ enum ppn_error secrets_explain(const struct node_pool *pool, const struct ppn_no
 
 /* Erases what the disk still has of secrets that are no longer clear. Call it at each poll. */
 enum secrets_disk secrets_erase(struct node_secrets *secrets);
-void secrets_erase_stop(struct node_secrets *secrets);
 /* Erases the SSH keys that 0.6.0 has left in the work folders. */
 void secrets_erase_key_files(const struct node_pool *pool);
+/* Erases the SSH key that was created for the web UI, once the pool has it. Call it at each poll. */
+void secrets_erase_web_key(const struct node_secrets *secrets);

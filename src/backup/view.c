@@ -112,10 +112,11 @@ enum ppn_error node_view_store(struct node_backups *backups, const struct restic
                              NODE_VIEWS_MAX);
 
     json_auto_t *value = restic_repository_json(view);
-    bool dated = ppn_json_put(value, "opened_unix_ms", json_integer(now_ms(backups)));
-    value = node_secrets_protect(backups, view, false, value);
-    if (!dated || value == NULL)
+    if (!ppn_json_put(value, "opened_unix_ms", json_integer(now_ms(backups))))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    value = node_secrets_protect(backups, view, false, value, failure);
+    if (value == NULL)
+        return failure->code;
     return node_shared_set(backups->shared, name, value, NODE_SHARED_PRIVATE, done, context,
                            failure);
 }

@@ -24,7 +24,7 @@ struct node_alerts {
     struct os_timer timer;
     struct node_senders senders;
     struct node_health health;
-    struct node_mail_passwords passwords;
+    struct node_shared_erasure passwords;
     struct alert_condition *conditions; /* from the last step; the notifiers borrow their texts */
     uint32_t channel_count;             /* includes those withheld from this node */
     uint64_t revisions;                 /* the sum over all channels, to notice a change */
@@ -266,6 +266,6 @@ void node_alerts_close(struct node_alerts *alerts)
         node_channel_close(alerts->channels[i], false);
     free(alerts->conditions);
     node_health_free(&alerts->health);
-    node_mail_passwords_close(&alerts->passwords);
+    node_shared_erase_stop(&alerts->passwords);
     free(alerts);
 }

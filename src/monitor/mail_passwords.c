@@ -2,18 +2,10 @@
 #include "monitor/mail_passwords.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/log.h"
+#include "base/hash.h"
+#include "base/text.h"
 #include "node/pool/pool.h"
-#include "store/store_erase.h"
-
-enum { RETRY_S = 60 };
-
-struct node_password_erasure {
-    struct node_mail_passwords *passwords; /* NULL after it was closed */
-    uint64_t state;
-};
 
 bool node_pool_has_rented(const struct node_pool *pool)
 {
@@ -40,54 +32,31 @@ void node_mail_password_withhold(const struct node_flows *flows, const struct no
     (void)node_shared_withhold(flows->shared, name, value);
 }
 
-/* Changes whenever a channel is replaced, removed or withheld. It is 0 while the disk is behind. */
-static uint64_t state_of(const struct node_shared *shared)
+/* Changes whenever a channel is replaced, removed or withheld. It is 0 if there never was one. */
+static uint64_t state_of(const struct node_flows *flows)
 {
-    struct node_shared_entry entry;
-    uint64_t state = 1;
-    for (uint32_t cursor = 0; node_shared_next(shared, NODE_ALERTS_PREFIX, &cursor, &entry);) {
-        if (!node_shared_is_written(shared, entry.name))
-            return 0;
-        state += 2 * entry.revision + (entry.value == NULL);
-    }
+    struct wire_shared record;
+    uint64_t state = 0;
+
+    for (uint32_t i = 0; node_shared_record(flows->shared, i, &flows->pool->identity.id, &record);
+         i++)
+        if (ppn_begins(record.name, NODE_ALERTS_PREFIX))
+            state += ppn_hash64(
+                (struct ppn_hash_key){.low = record.revision,
+                                      .high = node_shared_get(flows->shared, record.name) != NULL},
+                ppn_slice(record.name, strlen(record.name)));
     return state;
 }
 
-static void on_erased(void *context, enum ppn_error error)
+void node_mail_passwords_erase(struct node_shared_erasure *erasure, const struct node_flows *flows)
 {
-    struct node_password_erasure *erasure = context;
-    if (error != PPN_OK)
-        ppn_log(PPN_LOG_WARN, "old-settings-kept", "cause=\"%s\"", ppn_error_text(error));
-    if (erasure->passwords != NULL && error == PPN_OK)
-        *erasure->passwords = (struct node_mail_passwords){.erased = erasure->state};
-    else if (erasure->passwords != NULL)
-        erasure->passwords->running = NULL;
-    free(erasure);
-}
-
-void node_mail_passwords_erase(struct node_mail_passwords *passwords,
-                               const struct node_flows *flows)
-{
+    static const char *const prefixes[] = {NODE_ALERTS_PREFIX, NULL};
     const struct node_pool *pool = flows->pool;
-    struct ppn_instant now = os_now(pool->loop);
-    if (pool->phase != NODE_MEMBER || node_shared_trusted(pool, &pool->identity.id) ||
-        passwords->running != NULL || !ppn_due(passwords->retry_at, now))
+    if (pool->phase != NODE_MEMBER || node_shared_trusted(pool, &pool->identity.id))
         return;
 
-    uint64_t state = state_of(flows->shared);
-    if (state == 0 || state == passwords->erased)
-        return;
-
-    passwords->running = malloc(sizeof(*passwords->running));
-    if (passwords->running == NULL)
-        return;
-    *passwords->running = (struct node_password_erasure){passwords, state};
-    passwords->retry_at = ppn_after(now, ppn_seconds(RETRY_S));
-    store_erase_old_values(pool->store, on_erased, passwords->running);
-}
-
-void node_mail_passwords_close(struct node_mail_passwords *passwords)
-{
-    if (passwords->running != NULL)
-        passwords->running->passwords = NULL;
+    uint64_t state = state_of(flows);
+    erasure->marker = "mail-passwords-erased";
+    if (state != 0)
+        node_shared_erase(erasure, pool, flows->shared, prefixes, state);
 }

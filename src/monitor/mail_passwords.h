@@ -5,32 +5,21 @@
  *
  *   on a trusted member   a shared channel with a password and without consent becomes private
  *   on any other member   the private record replaces the shared one, and the store is then
- *                         rewritten, because it keeps replaced values in its free pages
+ *                         rewritten (node/pool/shared_erase.h)
  *
  *   failure                          result
  *   the channel was changed unseen   that change wins, so a removed channel does not return
  *   a member is off                  it gets the private record when it is back
  *   the rented member runs 0.6.0     it drops the value, and erases it after its upgrade
- *   the disk is full                 the next step tries again
- *   the daemon is killed             every start erases once */
+ *   the disk is full                 the next step tries again */
 
 #include "monitor/alert_channel.h"
 #include "node/pool/flows.h"
-
-struct node_password_erasure;
-
-/* The owner embeds it, and starts with all zeros. */
-struct node_mail_passwords {
-    struct node_password_erasure *running;
-    uint64_t erased; /* identifies the channels' state at the last erasure, or is 0 */
-    struct ppn_instant retry_at;
-};
+#include "node/pool/shared_erase.h"
 
 bool node_pool_has_rented(const struct node_pool *pool);
 
 /* Call both at each step of the alerts. */
 void node_mail_password_withhold(const struct node_flows *flows,
                                  const struct node_channel *channel);
-void node_mail_passwords_erase(struct node_mail_passwords *passwords,
-                               const struct node_flows *flows);
-void node_mail_passwords_close(struct node_mail_passwords *passwords);
+void node_mail_passwords_erase(struct node_shared_erasure *erasure, const struct node_flows *flows);

@@ -2,10 +2,12 @@
 #include <sodium.h>
 
 #include "backup/deletion.h"
+#include "backup/key_file.h"
 #include "backup/loss_record.h"
 #include "backup/protection_record.h"
 #include "backup/secrets.h"
 #include "backup/verify_record.h"
+#include "encryption/keys/keys.h"
 #include "problem/core/evaluate_destination.h"
 #include "problem/parts.h"
 
@@ -79,6 +81,21 @@ static void evaluate_lock(const struct node_flows *flows, const struct problem_p
         problem_evaluate_locked(list, &pool->subject, repo->location.text, &why);
 }
 
+static void evaluate_key_files(const struct node_flows *flows, const struct problem_pool *pool,
+                               struct problem_list *list)
+{
+    struct restic_repository repo;
+
+    for (uint32_t cursor = 0; node_repository_next(flows->backups, &cursor, &repo);) {
+        if (repo.ssh_key_id[0] != '\0' &&
+            !node_key_file_is_erased(flows->backups, repo.ssh_key_id)) {
+            problem_evaluate_key_file(list, &pool->subject, repo.location.text);
+            break;
+        }
+    }
+    sodium_memzero(&repo, sizeof(repo));
+}
+
 static void evaluate_secrets(const struct node_flows *flows, const struct problem_pool *pool,
                              struct problem_list *list)
 {
@@ -89,6 +106,8 @@ static void evaluate_secrets(const struct node_flows *flows, const struct proble
     if (obstacle != BACKUP_SECRETS_NO_OBSTACLE)
         problem_evaluate_secrets(list, &pool->subject, obstacle,
                                  node_member_name(flows->pool, &member, scratch));
+    else if (node_keys_public(flows->keys, NULL))
+        evaluate_key_files(flows, pool, list);
 }
 
 void node_problems_find_in_destinations(const struct node_flows *flows, struct problem_pool *pool,

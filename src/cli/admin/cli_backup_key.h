@@ -8,6 +8,6 @@
 #include "cli/common/cli.h"
 
 void cli_backup_key_path(char path[static PATH_MAX]);
-/* Erases the file if the pool uses encryption and has stored that key. ppn-node cannot do this,
- * because it does not see the home folders. */
+/* Erases the file if the pool uses encryption and has stored that key, and tells the pool so.
+ * ppn-node cannot do this, because it does not see the home folders. */
 void cli_backup_key_erase(struct cli *cli);

@@ -96,6 +96,12 @@ void problem_evaluate_secrets(struct problem_list *list, const struct problem_su
         PROBLEM_ADD_ROW(list, cases[obstacle].row, pool, node, cases[obstacle].word);
 }
 
+void problem_evaluate_key_file(struct problem_list *list, const struct problem_subject *pool,
+                               const char *location)
+{
+    PROBLEM_ADD(list, SECRETS_KEY_FILE, pool, location, "key-file");
+}
+
 void problem_evaluate_deletion(struct problem_list *list, const struct problem_subject *pool,
                                const struct problem_deletion *deletion)
 {

@@ -53,6 +53,9 @@ void problem_evaluate_locked(struct problem_list *list, const struct problem_sub
 
 void problem_evaluate_secrets(struct problem_list *list, const struct problem_subject *pool,
                               enum backup_secrets_obstacle obstacle, const char *node);
+/* The destination's SSH key may still be in a home folder. */
+void problem_evaluate_key_file(struct problem_list *list, const struct problem_subject *pool,
+                               const char *location);
 
 struct problem_deletion {
     const char *location, *vm;

@@ -148,6 +148,11 @@ export const BACKUPS: Texts = {
         when: { is: ["obstacle", "locked"] },
         says: "Switch on another machine, or enter the recovery phrase on {node}, so that PPN can encrypt the backup passwords.",
       },
+      {
+        when: { next: "list-backups" },
+        says: "Ask whoever added {place} to list the backups on the same command line, which erases their copy of its SSH key.",
+        other: "Replace the key only if they cannot.",
+      },
       { when: { is: ["obstacle", "unerased"] }, says: "Free up disk space on {node}, so that PPN can erase the unencrypted passwords." },
     ],
   },
