@@ -7,7 +7,6 @@
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
-#include "os/os_public.h"
 
 struct node_lan node_publication_lan(const struct ppn_publication *publication)
 {
