@@ -107,7 +107,7 @@ const BACKUPS = {
   "delete backups": `delete backups of ${VM}`,
   "ask to delete backups": "schedule the deletion of a removed VM’s backups",
   "keep backups": "cancel the deletion of a removed VM’s backups",
-  "erase the file of a backup key": "erase a copy of a backup destination’s SSH key",
+  "erase the file of a backup key": "erase a backup destination’s SSH key file",
   "dismiss lost backups": "dismiss the warning about lost backups",
 };
 

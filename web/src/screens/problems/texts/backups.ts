@@ -150,7 +150,7 @@ export const BACKUPS: Texts = {
       },
       {
         when: { next: "list-backups" },
-        says: "Ask whoever added {place} to list the backups on the same command line, which erases their copy of its SSH key.",
+        says: "Ask whoever added {place} to list the backups on the same command line, which erases their SSH key file for it.",
         other: "Replace the key only if they cannot.",
       },
       { when: { is: ["obstacle", "unerased"] }, says: "Free up disk space on {node}, so that PPN can erase the unencrypted passwords." },
