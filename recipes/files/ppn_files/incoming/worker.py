@@ -66,9 +66,13 @@ def need_folder(job: Json) -> None:
 
 def attempt(job: Json, save: Callable[[], None]) -> None:
     """Run a job until it is done or cannot continue, and note why."""
+    stuck_at = job["done"] if job["cause"] == "room" else None
+
     def report() -> None:
         need_folder(job)
-        job.update(state="running", cause="", alive_at=int(time.time()))
+        # A job waits for space until it gets further. Otherwise each retry would withdraw the problem for a moment.
+        if job["done"] != stuck_at or job.get("is_comparing"):
+            job.update(state="running", cause="", alive_at=int(time.time()))
         save()
 
     try:
