@@ -7,6 +7,7 @@ from functools import partial
 from random import Random
 
 from accidents import ACCIDENTS, SMALL_DISK, Interruption
+from backup_secrets import check_backup_secrets
 from checks import NO_SPACE, Checks
 from draw import ACTIONS, Draw, Event, Needs
 from lab import HELD_UP, Lab, View
@@ -33,6 +34,7 @@ class Game(Checks):
         self.trouble = None  # the long accident, while it lasts
         self.is_disturbed = False  # an accident may have caused an automatic failover
         self.has_damaged_backups = False
+        self.backup_password = None  # read from the recovery sheet, in runs with encryption
         self.handled = []  # the names of the VMs that this step is about
         self.ids = {}  # by every name that a VM has had
 
@@ -287,6 +289,8 @@ class Game(Checks):
             first.play(self)
         succeeded = isinstance(first, Event) or self.type(commands, interruption)
         self.check_problems()
+        if self.is_disturbed or not self.backup_password or name == "backup":
+            check_backup_secrets(self)
         if succeeded:
             self.succeeded.update(text.split()[0] for _, text in drawn)
         return succeeded

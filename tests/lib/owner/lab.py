@@ -14,12 +14,12 @@ from pathlib import Path
 from guests import Guests
 from machines import ROOT, Machines, run, tool
 from model import NODES, SETTINGS
-from search import has_bytes
+from search import files_with
 from waiting import Failure, NotYet, Timeout, need, until
 
 SUSPICION_S = 3
 # As in patience.sh: a daemon that gets no CPU for a second is considered dead, until it answers again.
-WAIT = re.compile(r"at home \(try again soon\)|is busy with a task \(snapshot-rm\)")
+WAIT = re.compile(r"at home( \(try again soon\)|; try again in a moment)|is busy with a task \(snapshot-rm\)")
 TAKEN_FOR_DEAD = re.compile(r"(?s)\A(?!.*(QEMU|TPM|SSH server|ppn-node (does|is) not|reached from n[0-9]|committed to))"
                             r".*(cannot be reached|it is dead;|does not answer|it left the pool|"
                             r"has not reported its resources|not heard yet|not been heard from yet)")
@@ -141,6 +141,10 @@ class Lab:
             raise Failure(f"a backup is gone: there were {self.backups}, and there are {listed}")
         self.backups = listed
 
+    def backup_password(self):
+        destination, = self.get("n1", "backup-places")["places"]
+        return self.get("n1", f"backup-places/{destination['key']}/page", {})["password"]
+
     def restore_line(self, index, name):
         backup = self.backups[index]
         return f"restore {backup['vm']} --at {backup['id'][:8]} --name {name} --yes"
@@ -149,8 +153,7 @@ class Lab:
         return self.machines.state(vm["node"]) / "vms" / vm["id"] / "disk.qcow2"
 
     def has_in_clear(self, vm, text):
-        files = (Path(folder, name) for folder, _, names in os.walk(self.disk_file(vm).parent) for name in names)
-        return any(has_bytes(file, text) for file in files if file.is_file() and not file.name.endswith("sums"))
+        return bool(files_with(self.disk_file(vm).parent, text))
 
     # ---- the pool at rest ----
 

@@ -16,6 +16,7 @@ from draw import ACTIONS
 
 FEATURES = ("encryption", "thin", "data-disks", "sync", "failover", "backups", "windows", "tuning", "firewall")
 FEATURE_SHARE = 0.35
+SECRETS_SHARE = 0.5  # of the runs with encryption, which also get backups
 FAVOURITES, FAVOURITE_WEIGHT, ACCIDENT_WEIGHT = 4, 4, 10
 PAIR_SHARE, STRIKE_SHARE = 0.15, 0.15
 QUICK_STRIKES = ("crash", "power", "network")
@@ -40,6 +41,8 @@ def ranked(key, weights):
 def profile_of(seed, accident=None):
     accident = accident or ranked(f"{seed} accident", dict.fromkeys(ACCIDENTS, 1))[0]
     features = {name for name in FEATURES if Random(f"{seed} {name}").random() < FEATURE_SHARE}
+    if "encryption" in features and Random(f"{seed} secrets").random() < SECRETS_SHARE:
+        features.add("backups")
     return Profile(seed, accident, tuple(sorted(features.union(ACCIDENTS[accident].features))))
 
 
@@ -80,8 +83,15 @@ def episode(game, is_over):
             if not is_over():
                 random_step(game, emphasis)
 
+    def backs_up():
+        """The accident meets encrypted backup secrets, which must still work afterwards."""
+        if "encryption" in game.profile.features:
+            game.play([("backup", {})])
+
     steps(1, 6)
     if not is_over():
+        if not game.lab.backups:
+            backs_up()
         game.play([("begin", {})])
     steps(2, 6, accident.meanwhile)
     for name in ("check", "takeover"):
@@ -90,6 +100,7 @@ def episode(game, is_over):
     game.play([("end", {})])
 
     steps(2, 5, accident.afterwards)
+    backs_up()
     for name in ("check", "advice", "lose_machine")[:random.choice([2, 3])]:
         game.play([(name, {})])
 

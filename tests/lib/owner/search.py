@@ -3,6 +3,7 @@
 import errno
 import os
 from contextlib import suppress
+from pathlib import Path
 
 PAGE, CHUNK = 4096, 256 * 1024
 
@@ -34,3 +35,8 @@ def has_bytes(path, wanted):
                 return True
             at += CHUNK
     return False
+
+
+def files_with(top, wanted):
+    files = (Path(folder, name) for folder, _, names in os.walk(top) for name in names if not name.endswith("sums"))
+    return [str(file) for file in files if file.is_file() and has_bytes(file, wanted)]
