@@ -3494,6 +3494,7 @@ paths:
       operationId: join_admit
       x-from: local
       summary: Admits a machine (needs the admin key)
+      description: If the request to join has `outside`, it is refused unless you give `rights`
       requestBody:
         content:
           application/json:
@@ -3542,7 +3543,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, own: { type: boolean, default: false, description: "The machines are your own, wherever they are. Without this or `rented` in `rights`, a machine outside the office waits for approval" }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: The token, shown once
@@ -4111,7 +4112,7 @@ paths:
                 required: [schema, page, devices]
                 properties:
                   schema: { type: integer, enum: [1] }
-                  page: { type: string, description: "The URL of the web UI. This is http://pool.ppn, or an IP address if a VM or machine is named pool" }
+                  page: { type: string, description: "The URL of the web UI. This is http://pool.ppn, or an IP address if one of your own machines, or a VM on one, is named pool" }
                   devices:
                     type: array
                     items:
@@ -6043,6 +6044,8 @@ components:
         address: { type: string, description: The address that the request came from }
         asked_unix_ms: { type: integer }
         invited: { type: boolean }
+        invite_key: { type: string, description: "The public key of its invite in hex, if it has one" }
+        outside: { type: boolean, description: "A new machine is asking from outside the office, so its admission needs `rights`: `host,rented`, or `host,operate` for your own machine" }
         lease_ended: { type: boolean, description: "The machine's membership has expired, and resumes when its lease is renewed" }
         words: { type: string, description: Six words that are also shown on the joining machine }
         wg_key: { type: string, description: The machine's WireGuard key in hex }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "admission/author.h"
+#include "admission/newcomer.h"
 #include "admission/state.h"
 #include "base/assert.h"
 #include "base/step.h"
@@ -84,7 +85,9 @@ enum ppn_error admission_make_admit(const struct admission *log,
                              "%s was revoked and cannot join again with this key; to get a new "
                              "key, run this on that machine: {next}",
                              admit->name);
-    error = claims_free(log, &admit->node, admit->wg_key, why);
+    error = admission_check_name(log, &admit->node, admit->name, why);
+    if (error == PPN_OK)
+        error = claims_free(log, &admit->node, admit->wg_key, why);
     if (error != PPN_OK)
         return error;
     struct admission_entry entry = {.kind = ADMISSION_ADMIT, .as.admit = *admit};
@@ -218,6 +221,8 @@ enum ppn_error admission_make_redeem(const struct admission *log,
         break;
     }
     enum ppn_error error = check_invite(log, now, request, &state, why);
+    if (error == PPN_OK)
+        error = admission_check_name(log, &request->node, request->name, why);
     if (error == PPN_OK)
         error = admission_check_lease(request, now, state.lease_ms, why);
     if (error == PPN_OK)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/newcomer.h"
 #include "admission/state.h"
 #include "base/assert.h"
 
@@ -83,7 +84,15 @@ void admission_member_labels(const struct admission *log, const struct admission
     if (log->items[index].kind == ADMISSION_REDEEM)
         index = log->facts[log->items[index].facts - 1].invite;
     admission_decode(log, index, &entry);
-    *labels = entry.kind == ADMISSION_INVITE ? entry.as.invite.labels : entry.as.admit.labels;
+    if (entry.kind != ADMISSION_INVITE) {
+        *labels = entry.as.admit.labels;
+        return;
+    }
+    *labels = (struct admission_labels){};
+    for (uint32_t i = 0; i < entry.as.invite.labels.count; i++) {
+        if (strcmp(entry.as.invite.labels.items[i].key, ADMISSION_OWN_LABEL) != 0)
+            labels->items[labels->count++] = entry.as.invite.labels.items[i];
+    }
 }
 
 static bool is_called(const struct ppn_node_id *node, const char *name, const char *text)

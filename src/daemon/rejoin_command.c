@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admission/newcomer.h"
 #include "base/log.h"
 #include "daemon/founded.h"
 #include "daemon/migrate.h"
@@ -147,8 +148,10 @@ static enum ppn_error prepare(struct node_options *options, struct ppn_failure *
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "choose how this machine joins afterwards: ppn-node --rejoin --seed HOST "
                         "(any member), --token @FILE, or --found NAME for a new pool");
+    enum ppn_error error = admission_check_new_name(options->name, failure);
     /* The token is copied, because the service may be unable to read the named file. */
-    enum ppn_error error = node_options_token(options, token, failure);
+    if (error == PPN_OK)
+        error = node_options_token(options, token, failure);
     if (error == PPN_OK)
         (void)ppn_text_copy(options->token, sizeof(options->token), token);
     return error;

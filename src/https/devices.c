@@ -52,7 +52,8 @@ bool https_page_name_taken(const struct node_flows *flows)
     struct name_search search = {.pool = flows->pool};
 
     node_vm_each(flows->directory, check_vm, &search);
-    return search.taken || node_member_by_name(flows->pool, NODE_PAGE_NAME, &machine);
+    return search.taken || (node_member_by_name(flows->pool, NODE_PAGE_NAME, &machine) &&
+                            node_names_lists_machine(machine.name, machine.rights));
 }
 
 enum https_device_state https_device_state(const struct node_flows *flows,

@@ -53,7 +53,7 @@ cloud_up() { # KIND-OF-ROUTERS [OPTION OF THE LAB...]
 
     lab allow r9 "$manual_rule"
     lab start n3 --seed $first_address "${n3_options[@]}" || fail "n3 does not start"
-    within 60 on n2 ppn admit n3 || fail "n3 does not ask to join: $(on n3 ppn status)"
+    within 60 on n2 ppn admit n3 --own || fail "n3 does not ask to join: $(on n3 ppn status)"
     within 60 advertises n3 $first_address || fail "n3 does not join: $(on n3 ppn status)"
 }
 

@@ -108,6 +108,9 @@ async function replace(page: Page): Promise<void> {
   await button(page, "n4 wants to join: compare the words").click();
   await page.getByLabel("Does it replace a machine?").selectOption({ label: "Yes, n2" });
   await page.getByRole("dialog").getByText("any changes and snapshots of web").waitFor();
+  await page.getByText("asking from outside your office (203.0.113.4)").waitFor();
+  assert.ok(await button(page, "The words match: admit").isDisabled());
+  await page.getByRole("radio", { name: "My own" }).check();
   await assertAccessible(page);
   await confirm(page, "The words match: admit");
   await page.getByText("n4 has been admitted, and n2 has been revoked.").waitFor();

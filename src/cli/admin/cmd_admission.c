@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/rights.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_encryption_offer.h"
 #include "cli/admin/cli_revoked.h"
@@ -27,9 +28,14 @@ static bool holds_key(struct cli *cli)
  * typed. An admin key file must never be copied to a rented machine. */
 static void print_commands(struct cli *cli, const json_t *joins)
 {
+    static const struct {
+        const char *option, *when;
+    } choices[] = {{"", ""},
+                   {" --rented", ", if somebody else provides it"},
+                   {" --own", ", if it is your own machine"}};
     json_t *join;
     size_t index;
-    bool keyless = cli->node == NULL && !holds_key(cli), away = false;
+    bool keyless = cli->node == NULL && !holds_key(cli), away = false, any_inside = false;
     if (keyless)
         (void)cli_on_rented(cli, &away);
     const char *host = away ? "HOST" : cli->node, *key = away ? "FILE" : cli->node_key;
@@ -37,12 +43,19 @@ static void print_commands(struct cli *cli, const json_t *joins)
                   "Check that the new machine shows the same words, then run the command for it%s "
                   "(to reject it, replace admit with deny):\n",
                   keyless ? " on a computer that has an admin key file" : "");
-    json_array_foreach(joins, index, join)(void)
-        fprintf(stderr, "  ppn%s%s%s%s admit %s%s   # %s\n", host != NULL ? " --node " : "",
+    json_array_foreach(joins, index, join)
+    {
+        bool outside = cli_flag(join, "outside");
+        any_inside |= !outside;
+        for (size_t i = outside ? 1 : 0; i < (outside ? 3 : 1); i++)
+            (void)fprintf(
+                stderr, "  ppn%s%s%s%s admit %s%s%s   # %s%s\n", host != NULL ? " --node " : "",
                 host != NULL ? host : "", host != NULL ? " --key " : "", host != NULL ? key : "",
-                cli_text(join, "fingerprint"), keyless && !away ? " --key FILE" : "",
-                cli_text(join, "name"));
-    (void)fprintf(stderr, "For a rented machine, add --rented.\n");
+                cli_text(join, "fingerprint"), choices[i].option,
+                keyless && !away ? " --key FILE" : "", cli_text(join, "name"), choices[i].when);
+    }
+    if (any_inside)
+        (void)fprintf(stderr, "For a rented machine, add --rented.\n");
 }
 
 static int cmd_joins(struct cli *cli)
@@ -71,7 +84,9 @@ static int cmd_joins(struct cli *cli)
         cli_cell(&table, CLI_PLAIN, "%s", memory);
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(join, "kvm"));
         cli_cell(&table, CLI_YELLOW, "%s",
-                 cli_flag(join, "lease_ended") ? "a member whose lease ended" : "");
+                 cli_flag(join, "lease_ended") ? "a member whose lease ended"
+                 : cli_flag(join, "outside")   ? "outside your office"
+                                               : "");
     }
     if (!cli->json && json_array_size(joins) > 0) {
         cli_table_print(cli, &table, stdout);
@@ -268,12 +283,18 @@ static int admit_instead(struct cli *cli, const struct cli_keys *keys, const cha
 static struct {
     struct cli_keys keys;
     const char *replaces, *reason, *vms, *ports, *invite;
-    bool yes;
+    bool yes, own;
 } given = {.reason = ""};
 
 static int cmd_admit(struct cli *cli)
 {
+    char rights[PPN_RIGHTS_TEXT];
     int code = CLI_OK;
+    if (given.own && json_object_get(cli->body, "rights") != NULL)
+        return cli_usage(cli, "give --rented or --own, not both");
+    if (given.own)
+        (void)json_object_set_new(cli->body, "rights",
+                                  json_string(ppn_rights_text(PPN_RIGHTS_OWN, rights)));
     if (given.replaces != NULL)
         code = confirm_loss(
             cli, given.replaces, given.yes, false,
@@ -296,6 +317,10 @@ static int cmd_admit(struct cli *cli)
 static const struct cli_option admit_options[] = {
     {"--rented", "mark the machine as rented: it can run VMs, but cannot control other machines",
      .take = cli_add_right},
+    {"--own",
+     "mark the machine as your own; a machine outside your office requires either --own or "
+     "--rented",
+     .flag = &given.own},
     /* This has its own field, so that a readmitted node keeps its other rights. */
     {"--relay", "allow the machine to relay traffic for other machines", .key = "relay",
      .json = "true"},
@@ -311,7 +336,7 @@ static const struct cli_option admit_options[] = {
     {0}};
 
 CLI_COMMAND(cli_admit, "admit",
-            "NAME|FINGERPRINT [--rented] [--relay] [--replaces NODE [--yes]] [--lease TIME] "
+            "NAME|FINGERPRINT [--rented|--own] [--relay] [--replaces NODE [--yes]] [--lease TIME] "
             "[--label K=V]... [--key FILE]...",
             "Approves a machine's request to join the pool", .run = cmd_admit,
             .options = admit_options, .arguments = {1, 1, "/v1/joins"},
@@ -450,6 +475,11 @@ static int cmd_invite(struct cli *cli)
                       "instead: ppn-node --token @FILE\n",
                       cli_text(answer, "id"), (long long)cli_number(answer, "uses", 1),
                       cli_number(answer, "uses", 1) == 1 ? "" : "s", left);
+        if (!cli_flag(cli->body, "own") && (cli_take_rights(cli->body) & PPN_RIGHT_RENTED) == 0)
+            (void)fputs(
+                "A machine outside your office still needs your approval, unless you create "
+                "the invite with --rented or --own.\n",
+                stderr);
     }
     return cli_finish(code);
 }
@@ -462,6 +492,9 @@ static const struct cli_option invite_options[] = {
     {"--rented",
      "mark the invited machines as rented: they can run VMs, but cannot control other machines",
      .take = cli_add_right},
+    {"--own",
+     "mark the invited machines as your own, so that they can also join from outside the office",
+     .key = "own", .json = "true"},
     {"--relay", "allow the invited machines to relay traffic for other machines",
      .take = cli_add_right},
     {"--role ROLE", .take = take_role},
@@ -470,8 +503,8 @@ static const struct cli_option invite_options[] = {
     CLI_SIGNING_OPTIONS(&given.keys),
     {0}};
 
-CLI_COMMAND(
-    cli_invite, "invite",
-    "[--uses N] [--ttl TIME] [--rented] [--relay] [--lease TIME] [--label K=V]... [--key FILE]...",
-    "Creates a token that lets machines join without further approval", .run = cmd_invite,
-    .options = invite_options, .examples = "ppn invite --uses 2 --ttl 1d\n");
+CLI_COMMAND(cli_invite, "invite",
+            "[--uses N] [--ttl TIME] [--rented|--own] [--relay] [--lease TIME] [--label K=V]... "
+            "[--key FILE]...",
+            "Creates a token that lets machines join without further approval", .run = cmd_invite,
+            .options = invite_options, .examples = "ppn invite --uses 2 --ttl 1d\n");

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "admission/member_name.h"
+#include "admission/newcomer.h"
 #include "admission/token.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
@@ -306,6 +307,11 @@ static int check_pool(const struct setup *setup)
 static int check_name(const struct setup *setup)
 {
     const char *asked = setup_given(&setup->given, "name"), *name = cli_text(setup->status, "name");
+    struct ppn_failure why;
+    if (asked != NULL && !is_member(setup) && admission_check_new_name(asked, &why) != PPN_OK) {
+        (void)fprintf(stderr, "ppn setup: %s\n", why.text);
+        return CLI_FAILED;
+    }
     if (asked == NULL || !is_member(setup) ||
         admission_name_matches(name, asked, cli_text(setup->status, "id")))
         return CLI_OK;

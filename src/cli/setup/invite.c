@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admission/newcomer.h"
 #include "cli/common/cli_print.h"
 #include "input/text.h"
 #include "os/os_file.h"
@@ -55,7 +56,7 @@ static bool find_kept(const struct admission *log, const char *machine,
 }
 
 static int make_invite(struct cli *cli, const struct cli_keys *keys, const char *machine,
-                       uint32_t rights, struct admission_token *token)
+                       uint32_t rights, bool own, struct admission_token *token)
 {
     char words[PPN_RIGHTS_TEXT], path[OS_PATH_MAX];
     json_t *answer = NULL;
@@ -66,6 +67,8 @@ static int make_invite(struct cli *cli, const struct cli_keys *keys, const char 
         return code;
     json_t *body = json_pack("{s:i, s:i, s:s}", "uses", 1, "ttl_seconds", ENROLL_INVITE_TTL_S,
                              "rights", ppn_rights_text(rights, words));
+    if (own)
+        (void)json_object_set_new(body, "own", json_true());
     /* Ctrl-C is blocked until the invite is saved, except where a passphrase may be asked for. */
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, here ? NULL : &all, &before);
@@ -104,18 +107,19 @@ static int close_kept(struct cli *cli, const struct cli_keys *keys,
 }
 
 int enroll_invite(struct cli *cli, const struct cli_keys *keys, const char *machine,
-                  uint32_t rights, struct admission_token *token)
+                  uint32_t rights, bool own, struct admission_token *token)
 {
     static struct admission_invite kept;
     struct cli_admin admin;
     int code = cli_admin_open_log(cli, &admin);
     bool open = code == CLI_OK && find_kept(admin.log, machine, token, &kept);
     cli_admin_close(&admin);
-    if (open && kept.rights == rights && kept.expires_unix_ms > cli_now_ms() + USABLE_MS)
+    bool same = open && kept.rights == rights && admission_invite_is_marked_own(&kept) == own;
+    if (same && kept.expires_unix_ms > cli_now_ms() + USABLE_MS)
         return CLI_OK;
-    if (open && kept.rights != rights)
+    if (open && !same)
         code = close_kept(cli, keys, &kept);
-    return code == CLI_OK ? make_invite(cli, keys, machine, rights, token) : code;
+    return code == CLI_OK ? make_invite(cli, keys, machine, rights, own, token) : code;
 }
 
 int enroll_invite_end(struct cli *cli, const struct cli_keys *keys, const char *machine)

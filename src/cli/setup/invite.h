@@ -10,9 +10,9 @@
 enum { ENROLL_INVITE_TTL_S = 900 };
 
 /* Gets the open invite for `machine`, or creates a new invite. An open invite with other
- * permissions is closed first. Returns an exit code. */
+ * permissions is closed first. `own`: it also works outside the office. Returns an exit code. */
 int enroll_invite(struct cli *cli, const struct cli_keys *keys, const char *machine,
-                  uint32_t rights, struct admission_token *token);
+                  uint32_t rights, bool own, struct admission_token *token);
 
 /* Closes the invite for `machine` if it is still open, and forgets it. Returns an exit code. */
 int enroll_invite_end(struct cli *cli, const struct cli_keys *keys, const char *machine);

@@ -88,7 +88,8 @@ static int invite(struct enroll *enroll, char text[static ADMISSION_TOKEN_TEXT_M
     int code = find_way(enroll, &way);
     cli_progress_clear(&enroll->progress);
     if (code == CLI_OK)
-        code = enroll_invite(enroll->cli, &enroll->keys, enroll->machine, enroll->rights, &token);
+        code = enroll_invite(enroll->cli, &enroll->keys, enroll->machine, enroll->rights,
+                             enroll->own, &token);
     if (code == CLI_OK) {
         token.endpoint_count = 1;
         token.endpoints[0] = way;

@@ -2,7 +2,6 @@
 #include "cli/setup/ssh.h"
 
 #include <errno.h>
-#include <ifaddrs.h>
 #include <netdb.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -314,34 +313,6 @@ static bool read_config(struct enroll_ssh *ssh)
     return true;
 }
 
-static bool endpoint_of(const struct sockaddr *from, struct ppn_endpoint *endpoint)
-{
-    struct sockaddr_storage address = {0};
-    if (from == NULL || (from->sa_family != AF_INET && from->sa_family != AF_INET6))
-        return false;
-    memcpy(&address, from,
-           from->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
-    return os_endpoint_from_sockaddr(&address, endpoint);
-}
-
-/* Whether the address is in a local subnet. With IPv6, a home network has public addresses too. */
-static bool is_on_link(const struct ppn_endpoint *endpoint)
-{
-    struct ifaddrs *list;
-    struct ppn_endpoint own, mask;
-    bool same = false;
-    if (getifaddrs(&list) != 0)
-        return false;
-    for (const struct ifaddrs *at = list; at != NULL && !same; at = at->ifa_next) {
-        same = endpoint_of(at->ifa_addr, &own) && endpoint_of(at->ifa_netmask, &mask) &&
-               ppn_address_is_ipv4(own.address) == ppn_address_is_ipv4(endpoint->address);
-        for (size_t i = 0; same && i < sizeof(own.address); i++)
-            same = ((own.address[i] ^ endpoint->address[i]) & mask.address[i]) == 0;
-    }
-    freeifaddrs(list);
-    return same;
-}
-
 /* Chooses among the addresses of the host name, and prefers IPv4, which every home has. A provider
  * may use NAT, so the address that the machine reports (`own`) is only a tiebreak or a fallback. */
 static void find_endpoint(struct enroll_ssh *ssh, const char *own)
@@ -354,9 +325,10 @@ static void find_endpoint(struct enroll_ssh *ssh, const char *own)
         list = NULL;
     ssh->far = list == NULL;
     for (const struct addrinfo *at = list; at != NULL; at = at->ai_next) {
-        if (!endpoint_of(at->ai_addr, &next))
+        if (!os_endpoint_of(at->ai_addr, &next))
             continue;
-        ssh->far = ssh->far || (os_address_is_public(next.address) && !is_on_link(&next));
+        ssh->far = ssh->far ||
+                   (os_address_is_public(next.address) && !os_address_is_on_link(next.address));
         if (!ppn_address_is_loopback4(next.address) &&
             (ppn_address_is_ipv4(next.address) || next.address[0] != 0) &&
             (ppn_address_is_zero(ssh->endpoint.address) ||

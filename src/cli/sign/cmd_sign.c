@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admission/newcomer.h"
 #include "admission/token.h"
 #include "admission/words.h"
 #include "base/name.h"
@@ -21,6 +22,9 @@ struct asked {
     uint8_t wg_key[ADMISSION_WG_KEY_SIZE];
     struct admission_wg_proof wg_proof;
     char name[PPN_NAME_MAX + 1];
+    char address[INET6_ADDRSTRLEN];
+    bool outside, invited;
+    struct admission_key invite;
 };
 
 static bool read_request(const json_t *join, struct asked *asked)
@@ -35,6 +39,9 @@ static bool read_request(const json_t *join, struct asked *asked)
         !ppn_text_copy(asked->name, sizeof(asked->name), cli_text(join, "name")))
         return false;
     asked->id = admission_key_node(&id);
+    (void)ppn_text_copy(asked->address, sizeof(asked->address), cli_text(join, "address"));
+    asked->outside = cli_flag(join, "outside");
+    asked->invited = cli_parse_key(cli_text(join, "invite_key"), &asked->invite);
     memcpy(asked->wg_key, wg_key.bytes, sizeof(asked->wg_key));
     return true;
 }
@@ -112,12 +119,31 @@ static bool has_wg_key(const struct admission *log, const struct asked *asked)
     return false;
 }
 
+/* The admission stands even if the key cannot close the invite. */
+static void close_spent_invite(struct cli *cli, struct cli_admin *admin, const struct asked *asked,
+                               uint32_t rights)
+{
+    char id[PPN_FINGERPRINT_TEXT];
+    if (!asked->invited || !admission_invite_is_spent(admin->log, &asked->invite, rights))
+        return;
+    struct admission_entry entry = {
+        .kind = ADMISSION_REVOKE,
+        .as.revoke = {.subject = asked->invite, .reason = ADMISSION_INVITE_SPENT}};
+    struct ppn_node_id key = admission_key_node(&asked->invite);
+    ppn_fingerprint(&key, id);
+    /* With a cosigner, the admission itself is not in the log yet. */
+    if (admin->away_count > 0 || cli_admin_sign(cli, admin, &entry) != CLI_OK)
+        cli_advise(cli, stderr, PPN_NEXT(CLOSE_INVITE, id),
+                   "The invite of %s still lets machines in. Close it: {next}", asked->name);
+}
+
 int cli_sign_admit(struct cli *cli, const struct cli_keys *keys, const char *who, json_t *body)
 {
     struct admission_entry entry = {.kind = ADMISSION_ADMIT};
     struct admission_admit *admit = &entry.as.admit;
     struct cli_admin admin = {0};
     struct asked asked;
+    struct ppn_failure why = {};
     char words[ADMISSION_WORDS_TEXT];
     bool labels = take_labels(json_object_get(body, "labels"), &admit->labels);
     admit->lease_ms = (uint64_t)cli_number(body, "lease_seconds", 0) * 1000;
@@ -130,8 +156,13 @@ int cli_sign_admit(struct cli *cli, const struct cli_keys *keys, const char *who
     if (!labels)
         return cli_usage(cli, "--label is KEY=VALUE, at most %d of them", PPN_LABELS_MAX);
     int code = find_request(cli, who, &asked);
+    if (code == CLI_OK && asked.outside && !said)
+        code =
+            cli_admin_failed(cli, admission_refuse_outside(asked.name, asked.address, &why), &why);
     if (code == CLI_OK)
         code = cli_admin_open(cli, keys, &admin);
+    if (code == CLI_OK && admission_check_name(admin.log, &asked.id, asked.name, &why) != PPN_OK)
+        code = cli_admin_failed(cli, why.code, &why);
     if (code == CLI_OK && !has_wg_key(admin.log, &asked))
         code = CLI_REFUSED;
     if (code == CLI_OK)
@@ -156,6 +187,8 @@ int cli_sign_admit(struct cli *cli, const struct cli_keys *keys, const char *who
         (void)fprintf(stderr, "%s shows: %s\n", asked.name, words);
         code = told(cli, cli_admin_sign(cli, &admin, &entry), asked.name, &asked.id, "is admitted");
     }
+    if (code == CLI_OK)
+        close_spent_invite(cli, &admin, &asked, admit->rights);
     cli_admin_close(&admin);
     return code;
 }
@@ -205,9 +238,13 @@ int cli_sign_invite(struct cli *cli, const struct cli_keys *keys, json_t *body, 
     invite->expires_unix_ms = cli_now_ms() + 1000 * cli_number(body, "ttl_seconds", 3600);
     invite->lease_ms = (uint64_t)cli_number(body, "lease_seconds", 0) * 1000;
     invite->rights = cli_take_rights(body);
+    bool own = cli_flag(body, "own");
+    struct ppn_failure why = {};
     json_decref(body);
     if (!labels)
         return cli_usage(cli, "--label is KEY=VALUE, at most %d of them", PPN_LABELS_MAX);
+    if (own && admission_invite_mark_own(invite, &why) != PPN_OK)
+        return cli_usage(cli, "%s", why.text);
     int code = cli_admin_open(cli, keys, &admin);
     if (code == CLI_OK)
         code = fetch_endpoints(cli, &token);

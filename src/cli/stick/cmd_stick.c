@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admission/newcomer.h"
 #include "admission/token.h"
 #include "base/rights.h"
 #include "cli/common/cli_print.h"
@@ -109,11 +110,12 @@ static int take_settings(struct stick *stick, char **pairs)
             PPN_OK)
             return cli_usage(stick->cli, "%s", failure.text);
     }
-    if (input_stick_review(&stick->settings, &failure) != PPN_OK)
+    if (input_stick_review(&stick->settings, &failure) != PPN_OK ||
+        admission_check_new_name(stick->settings.values[INPUT_STICK_NAME], &failure) != PPN_OK)
         return cli_usage(stick->cli, "%s", failure.text);
     if (!needs_invite(stick) && json_object_size(stick->invite_request) > 0)
-        return cli_usage(stick->cli, "--rented, --relay, --ttl and --uses are for a new invite, "
-                                     "and none is created with found, seed or invite");
+        return cli_usage(stick->cli, "--rented, --own, --relay, --ttl and --uses are for a new "
+                                     "invite, and none is created with found, seed or invite");
     return CLI_OK;
 }
 
@@ -255,6 +257,9 @@ static const struct cli_option options[] = {
     {"--rented",
      "mark the invited machines as rented: they can run VMs, but cannot control other machines",
      .take = cli_add_right},
+    {"--own",
+     "mark the invited machines as your own, so that they can also join from outside the office",
+     .key = "own", .json = "true"},
     {"--relay", "allow the invited machines to relay traffic for other machines",
      .take = cli_add_right},
     {"--uses N", "number of machines that can use the invite (default: 1)",

@@ -303,15 +303,23 @@ void node_events_task(struct node_events *events, const struct node_task *task)
     json_decref(event.task);
 }
 
-void node_events_join(struct node_events *events, const struct node_join *join, bool ended)
+static json_t *join_event(struct node_events *events, const struct node_join *join, bool ended)
 {
     struct api_join_view view;
-    struct api_event event = {.join = &view};
+    struct api_event event = {.type = ended ? API_EVENT_JOIN_ENDED : API_EVENT_JOIN_REQUESTED,
+                              .join = &view};
+    node_view_join(events->flows, join, &events->buffer, &view);
+    json_t *json = stamped(&event);
+    node_view_join_origin(join, json_object_get(json, "join"));
+    return json;
+}
+
+void node_events_join(struct node_events *events, const struct node_join *join, bool ended)
+{
     if (events->count == 0)
         return;
-    event.type = ended ? API_EVENT_JOIN_ENDED : API_EVENT_JOIN_REQUESTED;
-    node_view_join(events->flows, join, &events->buffer, &view);
-    tell_all(events, &event);
+    spread(events, join_event(events, join, ended), EVERY_WATCHER, NULL);
+    note_change(events);
 }
 
 void node_events_alarms(struct node_events *events)
@@ -375,10 +383,8 @@ static void tell_nodes(struct node_watcher *watcher)
         }
     }
     for (uint32_t i = 0; (join = node_joins_at(flows->joins, i)) != NULL; i++) {
-        struct api_join_view view;
-        struct api_event event = {.type = API_EVENT_JOIN_REQUESTED, .join = &view};
-        node_view_join(events->flows, join, &events->buffer, &view);
-        tell_one(watcher, &event);
+        json_auto_t *event = join_event(events, join, false);
+        put(watcher, event);
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "admission/author.h"
+#include "admission/newcomer.h"
 #include "admission/releases.h"
 #include "admission/token.h"
 #include "api/api_json.h"
@@ -35,10 +36,12 @@ struct deciding {
     uint32_t uses;
     int64_t expires_unix_ms;
     char token[ADMISSION_TOKEN_TEXT_MAX];
-    /* For an admission that replaces a machine. */
+    /* For an admission, and the entries that follow it. */
     const struct node_flows *flows;
+    bool closes_invite;
+    struct admission_key invite_key;
     struct ppn_node_id replaced;
-    char replaced_name[PPN_NAME_MAX + 1];
+    char replaced_name[PPN_NAME_MAX + 1]; /* "": it replaces no machine */
 };
 
 static void on_gone(void *context, struct api_request *request)
@@ -153,8 +156,11 @@ static void serve_joins(const struct node_call *call)
     api_list_begin(call->request, API_LIST_JOINS);
     for (uint32_t i = 0; i < count; i++) {
         struct api_join_view view;
-        node_view_join(flows, node_joins_at(flows->joins, i), &buffer, &view);
-        api_list_add_join(call->request, &view);
+        const struct node_join *join = node_joins_at(flows->joins, i);
+        node_view_join(flows, join, &buffer, &view);
+        json_t *object = api_json_join(&view);
+        node_view_join_origin(join, object);
+        api_list_add_json(call->request, object);
     }
     api_list_end(call->request);
 }
@@ -209,6 +215,7 @@ struct terms {
     struct admission_labels labels;
     char replaces[PPN_NAME_MAX + 2]; /* a node whose VMs it gets, by name or fingerprint; or "" */
     uint32_t uses, ttl_seconds;      /* of an invite */
+    bool own;                        /* an invite also works outside the office */
 };
 
 static bool rights_valid(const char *text)
@@ -256,6 +263,22 @@ static const struct api_field admit_fields[] = {TERMS_ROWS,
                                                 {API_BOOL(struct terms, relay, "relay")},
                                                 API_FIELDS_END};
 
+/* Signs and writes a revocation that follows an admission. */
+static void revoke_next(struct deciding *deciding, const struct admission_key *subject,
+                        const char *reason, void (*done)(void *, const struct ppn_failure *))
+{
+    const struct node_flows *flows = deciding->flows;
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make_revoke(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                              subject, reason, &signing->made, &signing->why);
+    admission_keypair_wipe(&signing->pair);
+    if (error != PPN_OK)
+        done(deciding, &signing->why);
+    else
+        node_log_submit(flows->log, admission_made_slice(&signing->made), done, deciding);
+}
+
 /* Answers for the admission, which stands even if the revocation has failed. */
 static void on_replaced(void *context, const struct ppn_failure *failure)
 {
@@ -275,12 +298,11 @@ static void on_replaced(void *context, const struct ppn_failure *failure)
 /* A replaced machine is revoked, because whoever gets it could otherwise rejoin. One that is online
  * may still be serving the office. Like one that this key cannot revoke, it stays a member, and is
  * the problem node-replaced. */
-static void revoke_replaced(void *context, const struct ppn_failure *failure)
+static void revoke_replaced(struct deciding *deciding)
 {
-    struct deciding *deciding = context;
     const struct node_flows *flows = deciding->flows;
-    if (failure != NULL) {
-        on_done(deciding, failure);
+    if (deciding->replaced_name[0] == '\0') {
+        on_done(deciding, NULL);
         return;
     }
     if (admission_membership(flows->pool->log, &deciding->replaced) == ADMISSION_REVOKED) {
@@ -293,20 +315,35 @@ static void revoke_replaced(void *context, const struct ppn_failure *failure)
     }
 
     struct admission_key subject = admission_node_key(&deciding->replaced);
-    struct signing *signing = begin_signing(flows->pool);
-    enum ppn_error error =
-        admission_make_revoke(flows->pool->log, &signing->signer, node_time_now(flows->time),
-                              &subject, "replaced", &signing->made, &signing->why);
-    admission_keypair_wipe(&signing->pair);
-    if (error != PPN_OK)
-        on_replaced(deciding, &signing->why);
-    else
-        node_log_submit(flows->log, admission_made_slice(&signing->made), on_replaced, deciding);
+    revoke_next(deciding, &subject, "replaced", on_replaced);
 }
 
-static void submit_replacement(const struct node_call *call, struct ppn_slice entry,
-                               const struct admission_admit *admit)
+/* The admission stands even if its invite cannot be closed. */
+static void on_invite_closed(void *context, const struct ppn_failure *failure)
 {
+    struct deciding *deciding = context;
+    if (failure != NULL)
+        ppn_log(PPN_LOG_WARN, "invite-left-open", "name=%s cause=\"%s\"", deciding->name,
+                failure->text);
+    revoke_replaced(deciding);
+}
+
+static void on_admitted(void *context, const struct ppn_failure *failure)
+{
+    struct deciding *deciding = context;
+    if (failure != NULL)
+        on_done(deciding, failure);
+    else if (deciding->closes_invite && !deciding->flows->pool->stopping)
+        revoke_next(deciding, &deciding->invite_key, ADMISSION_INVITE_SPENT, on_invite_closed);
+    else
+        revoke_replaced(deciding);
+}
+
+static void submit_admission(const struct node_call *call, struct ppn_slice entry,
+                             const struct admission_admit *admit,
+                             const struct admission_request *request, bool replaces)
+{
+    const struct node_pool *pool = call->flows->pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     struct deciding *deciding = node_call_allocate(call, sizeof(*deciding));
     if (deciding == NULL)
@@ -314,12 +351,30 @@ static void submit_replacement(const struct node_call *call, struct ppn_slice en
     *deciding = (struct deciding){.request = call->request,
                                   .id = admit->node,
                                   .flows = call->flows,
+                                  .invite_key = request->invite,
                                   .replaced = admit->replaces};
+    deciding->closes_invite = request->has_invite &&
+                              admission_invite_is_spent(pool->log, &request->invite, admit->rights);
     (void)ppn_text_copy(deciding->name, sizeof(deciding->name), admit->name);
-    (void)ppn_text_copy(deciding->replaced_name, sizeof(deciding->replaced_name),
-                        node_former_name(call->flows->pool, &admit->replaces, scratch));
+    if (replaces)
+        (void)ppn_text_copy(deciding->replaced_name, sizeof(deciding->replaced_name),
+                            node_former_name(pool, &admit->replaces, scratch));
     api_request_watch(call->request, &(struct api_watch){.context = deciding, .gone = on_gone});
-    node_log_submit(call->flows->log, entry, revoke_replaced, deciding);
+    node_log_submit(call->flows->log, entry, on_admitted, deciding);
+}
+
+/* A machine outside the office gets no default permissions. False: the request got an error. */
+static bool knows_whose(struct api_request *request, const struct node_join *join,
+                        const struct terms *asked)
+{
+    char address[OS_ENDPOINT_TEXT];
+    struct ppn_failure why = {};
+    if (!join->outside || asked->rights[0] != '\0')
+        return true;
+    os_address_text(join->from.address, address);
+    (void)admission_refuse_outside(join->request.name, address, &why);
+    api_reply_failure(request, &why);
+    return false;
 }
 
 static void serve_join_admit(const struct node_call *call)
@@ -329,7 +384,7 @@ static void serve_join_admit(const struct node_call *call)
     const struct terms *asked = call->arguments;
     const struct node_join *join =
         may_decide(flows, call->request) ? find_join(flows, call->request, &call->who) : NULL;
-    if (join == NULL)
+    if (join == NULL || !knows_whose(call->request, join, asked))
         return;
     struct admission_admit admit = {
         .node = join->request.node,
@@ -355,10 +410,8 @@ static void serve_join_admit(const struct node_call *call)
     if (!end_signing(call, signing, error))
         return;
     node_keys_admitted(flows->keys, &admit.node);
-    if (asked->replaces[0] != '\0' && !ppn_node_id_equal(&admit.replaces, &admit.node))
-        submit_replacement(call, admission_made_slice(&signing->made), &admit);
-    else
-        submit_about(call, admission_made_slice(&signing->made), &admit.node, admit.name);
+    submit_admission(call, admission_made_slice(&signing->made), &admit, &join->request,
+                     asked->replaces[0] != '\0' && !ppn_node_id_equal(&admit.replaces, &admit.node));
 }
 
 const struct node_action node_action_join_admit = {
@@ -576,6 +629,7 @@ static const struct api_field invite_fields[] = {
     TERMS_ROWS,
     {API_POSITIVE(struct terms, uses, "uses", API_INVITE_USES_MAX), .fallback = 1},
     {API_POSITIVE(struct terms, ttl_seconds, "ttl_seconds", API_TTL_SECONDS_MAX), .fallback = 3600},
+    {API_BOOL(struct terms, own, "own")},
     API_FIELDS_END};
 
 static void serve_invite(const struct node_call *call)
@@ -601,9 +655,11 @@ static void serve_invite(const struct node_call *call)
     };
     admission_keypair_wipe(&once);
     struct signing *signing = begin_signing(flows->pool);
-    enum ppn_error error =
-        admission_make_invite(flows->pool->log, &signing->signer, node_time_now(flows->time),
-                              &invite, &signing->made, &signing->why);
+    enum ppn_error error = asked->own ? admission_invite_mark_own(&invite, &signing->why) : PPN_OK;
+    if (error == PPN_OK)
+        error = admission_make_invite(flows->pool->log, &signing->signer,
+                                      node_time_now(flows->time), &invite, &signing->made,
+                                      &signing->why);
     if (error == PPN_OK)
         error = admission_token_text(&token, deciding->token);
     if (error != PPN_OK && signing->why.code == PPN_OK)

@@ -165,6 +165,16 @@ void node_view_join(const struct node_flows *flows, const struct node_join *join
     };
 }
 
+void node_view_join_origin(const struct node_join *join, json_t *object)
+{
+    char key[PPN_HEX_MAX];
+    (void)json_object_set_new(object, "outside", json_boolean(join->outside));
+    if (!join->request.has_invite)
+        return;
+    ppn_hex(join->request.invite.bytes, sizeof(join->request.invite.bytes), key);
+    (void)json_object_set_new(object, "invite_key", json_string(key));
+}
+
 /* The subject of an entry, if it has one. */
 static void entry_subject(const struct admission_entry *entry, struct ppn_node_id *id, char *name)
 {

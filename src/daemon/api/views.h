@@ -38,6 +38,8 @@ bool node_view_node(const struct node_flows *flows, const struct ppn_node_id *id
                     struct node_view_buffer *buffer, struct api_node_view *view);
 void node_view_join(const struct node_flows *flows, const struct node_join *join,
                     struct node_view_buffer *buffer, struct api_join_view *view);
+/* Adds `outside` and `invite_key` to the JSON of that view. */
+void node_view_join_origin(const struct node_join *join, json_t *object);
 void node_view_entry(const struct node_flows *flows, uint32_t index,
                      struct node_view_buffer *buffer, struct api_log_entry_view *view);
 /* The answer of GET /v1/status. NULL: out of memory. */

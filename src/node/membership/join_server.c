@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #include "admission/join_limits.h"
+#include "admission/newcomer.h"
 #include "admission/request.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "node/membership/admin_pipe.h"
 #include "node/membership/join_hints.h"
+#include "node/membership/join_origin.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
@@ -328,6 +330,17 @@ static void handle_event(struct session *session, struct join_event *event)
     PPN_UNREACHABLE();
 }
 
+/* Outside the office, an invite must say whose machine it is for. Otherwise the machine waits for an
+ * admin, like one without an invite. */
+static bool may_redeem(const struct session *session)
+{
+    const struct node_pool *pool = session->server->pool;
+    return session->request.has_invite &&
+           !(admission_invite_is_for_office(pool->log, node_time_now(session->server->time),
+                                            &session->request) &&
+             node_join_is_outside(pool, &pool->identity.id, session->from.address));
+}
+
 static void take_request(struct session *session, const struct wire_join_message *message)
 {
     const struct node_pool *pool = session->server->pool;
@@ -343,11 +356,16 @@ static void take_request(struct session *session, const struct wire_join_message
              &PPN_FAILURE(PPN_ERROR_CONFLICT, "this machine is asking to join another pool"));
         return;
     }
+    struct ppn_failure why = {};
+    if (admission_check_name(pool->log, &session->peer, session->request.name, &why) != PPN_OK) {
+        deny(session, &why);
+        return;
+    }
     memcpy(session->request_bytes, bytes.data, bytes.size);
     session->request_size = bytes.size;
     struct join_event event = {.kind = JOIN_EVENT_REQUEST,
                                .membership = membership_of(session),
-                               .has_invite = session->request.has_invite};
+                               .has_invite = may_redeem(session)};
     handle_event(session, &event);
 }
 

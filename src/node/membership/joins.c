@@ -6,6 +6,7 @@
 
 #include "admission/admission.h"
 #include "base/log.h"
+#include "node/membership/join_origin.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
@@ -62,11 +63,14 @@ static void keep(struct node_joins *joins, const struct admission_request *reque
     uint32_t same = 0;
     if (decided(joins, &request->node))
         return;
+    bool outside = admission_membership(joins->pool->log, &request->node) != ADMISSION_EXPIRED &&
+                   node_join_is_outside(joins->pool, by, from->address);
     for (uint32_t i = 0; i < joins->count; i++) {
         if (ppn_node_id_equal(&joins->rows[i].request.node, &request->node)) {
             joins->rows[i].request = *request;
             joins->rows[i].from = *from;
             joins->rows[i].expires = expires;
+            joins->rows[i].outside = outside;
             return;
         }
         same += ppn_node_id_equal(&joins->rows[i].told_by, by);
@@ -76,7 +80,7 @@ static void keep(struct node_joins *joins, const struct admission_request *reque
         return;
     }
     struct node_join *row = &joins->rows[joins->count++];
-    *row = (struct node_join){*request, *from, *by, os_clock_wall().unix_ms, expires};
+    *row = (struct node_join){*request, *from, *by, os_clock_wall().unix_ms, expires, outside};
     ppn_log(PPN_LOG_INFO, "join-requested", "name=%s", request->name);
     joins->hooks.changed(joins->hooks.context, row, false);
     if (!os_timer_armed(&joins->timer))

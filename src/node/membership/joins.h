@@ -32,6 +32,8 @@ struct node_join {
     struct ppn_node_id told_by;
     int64_t asked_unix_ms;
     struct ppn_instant expires;
+    /* It asks from outside the office, and has no earlier permissions to keep. */
+    bool outside;
 };
 
 struct node_joins_hooks {

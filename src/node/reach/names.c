@@ -131,10 +131,11 @@ static char *describe_pool(const struct node_names *names, size_t *size)
         while (node_member_next(pool, &cursor, &member))
             count++;
         machines = calloc(count, sizeof(*machines));
-        for (cursor = count = 0; machines != NULL && node_member_next(pool, &cursor, &member);
-             count++) {
+        for (cursor = count = 0; machines != NULL && node_member_next(pool, &cursor, &member);) {
+            if (!node_names_lists_machine(member.name, member.rights))
+                continue;
             machines[count].name = member.name;
-            memcpy(machines[count].address, member.address, sizeof(member.address));
+            memcpy(machines[count++].address, member.address, sizeof(member.address));
         }
         node_transit_vms(pool, names->directory, collect, &all);
     }

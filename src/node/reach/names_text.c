@@ -6,12 +6,18 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/rights.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 
 bool node_names_may_shorten(const char *name, const struct ownership_listing *word)
 {
     return word->trusted && !(word->rented && strcmp(name, NODE_PAGE_NAME) == 0);
+}
+
+bool node_names_lists_machine(const char *name, uint32_t rights)
+{
+    return (rights & PPN_RIGHT_RENTED) == 0 || strcmp(name, NODE_PAGE_NAME) != 0;
 }
 
 static int compare_machines(const void *a, const void *b)

@@ -26,6 +26,8 @@ struct node_named_vm {
 /* Whether this VM may have the short name NAME.ppn. As with ppn ssh, its owner must be trusted. A
  * rented machine never gets the name of the web UI, because that would turn off HTTPS. */
 bool node_names_may_shorten(const char *name, const struct ownership_listing *word);
+/* Whether a machine has the name NAME.ppn. A rented one never gets that of the web UI. */
+bool node_names_lists_machine(const char *name, uint32_t rights);
 
 /* Sorts both arrays. The text is the caller's to free, size does not count its NUL; NULL: out of
  * memory. */

@@ -3,9 +3,11 @@
 
 #include <criterion/criterion.h>
 
+#include "base/rights.h"
 #include "node/vms/directory.h"
 
-/* The pool lists two VMs, and has no machine named "pool". */
+/* The pool lists two VMs, and has a machine named "pool" if `machine` has a name. */
+static struct node_member machine;
 static struct node_vm vms[2];
 static struct ownership_listing words[2];
 
@@ -25,9 +27,10 @@ struct ownership_listing __wrap_node_vm_word_of(const struct node_pool *, const 
     return words[vm - vms];
 }
 
-bool __wrap_node_member_by_name(const struct node_pool *, const char *, struct node_member *)
+bool __wrap_node_member_by_name(const struct node_pool *, const char *, struct node_member *found)
 {
-    return false;
+    *found = machine;
+    return machine.name != NULL;
 }
 // NOLINTEND(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 
@@ -50,4 +53,12 @@ Test(devices, only_a_trusted_vm_on_an_own_machine_takes_the_name_of_the_web_ui)
     cr_expect_not(
         is_taken_with(0, "pool", (struct ownership_listing){.trusted = true, .rented = true}));
     cr_expect(is_taken_with(1, "pool", own));
+}
+
+Test(devices, only_an_own_machine_takes_the_name_of_the_web_ui)
+{
+    machine = (struct node_member){.name = "pool", .rights = PPN_RIGHTS_OWN};
+    cr_expect(https_page_name_taken(&(struct node_flows){}));
+    machine.rights = PPN_RIGHTS_RENTED;
+    cr_expect_not(https_page_name_taken(&(struct node_flows){}));
 }

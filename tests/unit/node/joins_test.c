@@ -2,7 +2,9 @@
 #include "node/membership/joins.h"
 
 #include "../admission/fixture.h"
+#include "node/membership/join_origin.h"
 #include "node/pool/pool.h"
+#include "os/os_address.h"
 
 static void count_ended(void *context, const struct node_join *join, bool ended)
 {
@@ -41,5 +43,42 @@ Test(joins, a_request_is_removed_by_the_sweep_after_its_decision_and_not_by_coun
     cr_expect_eq(ended, 1);
     node_joins_close(joins);
     os_loop_close(node.loop);
+    fixture_free(&f);
+}
+
+static struct ppn_endpoint endpoint(const char *text)
+{
+    struct ppn_endpoint parsed;
+    cr_assert_eq(os_endpoint_parse(text, 1, &parsed), PPN_OK);
+    return parsed;
+}
+
+Test(joins, the_office_is_the_network_and_the_router_of_an_own_machine)
+{
+    static struct node_pool node;
+    struct fixture f = fixture_new();
+    struct ppn_node_id stranger = node_id(8);
+    admit(&f, &f.founder, 9, "desk");
+    node.log = f.log;
+    node.identity.id = node_id(9);
+    node.profile.candidate_count = 2;
+    node.profile.candidates[0].endpoint = endpoint("198.51.100.7");
+    node.profile.candidates[1].endpoint = endpoint("2001:db8:1::7");
+    const struct {
+        const char *address;
+        bool outside, outside_through_stranger;
+    } cases[] = {{"192.168.1.5", false, true},
+                 {"198.51.100.7", false, false},
+                 {"198.51.100.8", true, true},
+                 {"2001:db8:1::8", false, false},
+                 {"2001:db8:2::7", true, true}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct ppn_endpoint from = endpoint(cases[i].address);
+        cr_expect_eq(node_join_is_outside(&node, &node.identity.id, from.address), cases[i].outside,
+                     "%s", cases[i].address);
+        cr_expect_eq(node_join_is_outside(&node, &stranger, from.address),
+                     cases[i].outside_through_stranger, "%s", cases[i].address);
+    }
     fixture_free(&f);
 }

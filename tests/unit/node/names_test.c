@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "admission/newcomer.h"
 #include "node/reach/names_text.h"
 
 #include <criterion/criterion.h>
@@ -66,6 +67,13 @@ Test(names, a_rented_machine_cannot_take_the_name_of_the_web_ui)
     cr_expect_str_eq(rented, "198.18.1.1 pool.far.ppn\n198.18.1.2 shop.far.ppn shop.ppn\n");
     free(own);
     free(rented);
+}
+
+Test(names, a_rented_machine_is_not_listed_under_the_name_of_the_web_ui)
+{
+    cr_expect_not(node_names_lists_machine(ADMISSION_RESERVED_NAME, PPN_RIGHTS_RENTED));
+    cr_expect(node_names_lists_machine(ADMISSION_RESERVED_NAME, PPN_RIGHTS_OWN));
+    cr_expect(node_names_lists_machine("cloud", PPN_RIGHTS_RENTED));
 }
 
 Test(names, of_nobody)

@@ -152,8 +152,11 @@ Test(evaluate, keys_and_trust)
     WITH(node.doubted_vm = "shop", node.lease_until_unix_ms = NOW_MS + HOUR_MS);
     cr_expect(RAISED("vm-doubted") && RAISED("lease-ends"));
     WITH(SET(profile.cloud, "hetzner"), node.rights = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE);
-    cr_expect_str_eq(WORDS(RAISED("looks-rented"), FIX),
-                     "restrict its permissions: ppn rights attic host,rented");
+    cr_expect_str_eq(
+        WORDS(RAISED("looks-rented"), FIX),
+        "restrict its permissions: ppn rights attic host,rented. Its provider may have "
+        "read the pool's secrets, so then replace the backup and mail passwords, the "
+        "root certificate and the VPN's key");
     WITH(node.rights = PPN_RIGHT_HOST | PPN_RIGHT_RENTED);
     NOT_RAISED("looks-rented");
 }

@@ -11,24 +11,26 @@ import { useEncryption } from "../shared/useEncryption.ts";
 import { DataAtRisk, isPending, useWhatIf } from "./DataAtRisk.tsx";
 import { RELAY_HINT, RELAY_PORTS } from "./paths.ts";
 import { StickForm } from "./StickForm.tsx";
+import { admissionTerms, inviteTerms, type Whose } from "./whose.ts";
 import "./machines.css";
 
-type Whose = "own" | "rented";
-
-const rightsOf = (whose: Whose) => (whose === "rented" ? { rights: "host,rented" } : {});
+const RENTED = { value: "rented", title: "Rented", text: "Cannot control the pool, because the provider can read its data." } as const;
+const OWN = { value: "own", title: "My own", text: "Gets the pool’s keys, and can manage all VMs." } as const;
+/** Before the machine has asked to join, the pool cannot tell where it is. */
+const IN_ADVANCE = [
+  { value: "office", title: "My own, in the office", text: "If it connects from elsewhere, it waits for your approval." },
+  { ...OWN, title: "My own, elsewhere" },
+  RENTED,
+] as const;
 
 function WhoseChoice({ value, onChange }: { value: Whose; onChange: (whose: Whose) => void }) {
-  const options = [
-    { value: "own", title: "My own", text: "Can manage all VMs." },
-    { value: "rented", title: "Rented", text: "Cannot control the pool, because the provider can read its data." },
-  ] as const;
-  return <Choices label="Whose machine is it?" value={value} options={options} onChange={onChange} />;
+  return <Choices label="Whose machine is it?" value={value} options={IN_ADVANCE} onChange={onChange} />;
 }
 
 /** The browser never sees the recovery phrase, so it can only say where to enter it. */
-function EncryptionOffer({ whose }: { whose: Whose }) {
-  const { data } = useEncryption(whose === "own");
-  if (whose !== "own" || !data || data.on || data.nodes.filter(({ opens }) => opens !== "rented").length !== 1) return null;
+function EncryptionOffer({ own }: { own: boolean }) {
+  const { data } = useEncryption(own);
+  if (!own || !data || data.on || data.nodes.filter(({ opens }) => opens !== "rented").length !== 1) return null;
   return (
     <Note>
       When this machine has joined, turn on encryption, so that a thief can read neither new VMs nor your backups. Press e on the screen of
@@ -49,13 +51,14 @@ export function Words({ words }: { words: string }) {
 
 export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void }) {
   const down = usePool().machines.filter(isDown);
-  const [whose, setWhose] = useState<Whose>("own");
+  const [chosen, setChosen] = useState<"own" | "rented" | "">("");
+  const whose = chosen === "" && !join.outside ? "own" : chosen;
   const [relay, setRelay] = useState(false);
   const [replaces, setReplaces] = useState("");
   const whatIf = useWhatIf(replaces);
   const admit = async () => {
     // Use the ID, because another machine may ask to join under the same name.
-    const terms = { ...rightsOf(whose), ...(relay && { relay }), ...(replaces && { replaces }) };
+    const terms = { ...admissionTerms(chosen), ...(relay && { relay }), ...(replaces && { replaces }) };
     const { replaced } = await request<Answer<"join_admit">>("POST", path`/v1/joins/${join.id}/admit`, terms);
     const old = replaced?.revoked ? `, and ${replaced.name} has been revoked` : `, but ${replaced?.name ?? ""} still has to be revoked`;
     toast(`${join.name} has been admitted${replaced ? old : ""}.`);
@@ -64,7 +67,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
     <FormDialog
       title={`Admit ${join.name}?`}
       action="The words match: admit"
-      disabled={replaces !== "" && isPending(whatIf)}
+      disabled={whose === "" || (replaces !== "" && isPending(whatIf))}
       onSubmit={admit}
       onClose={onClose}
     >
@@ -73,7 +76,12 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
         match these:
       </p>
       <Words words={join.words} />
-      <WhoseChoice value={whose} onChange={setWhose} />
+      {join.outside && (
+        <Note tone="warn">
+          This machine is asking from outside your office ({join.address}). If it is a server at a hosting provider, choose Rented.
+        </Note>
+      )}
+      <Choices label="Whose machine is it?" value={whose} options={[OWN, RENTED]} onChange={setChosen} />
       {whose === "rented" && <Checkbox label="Use as a relay" hint={RELAY_HINT} checked={relay} onChange={setRelay} />}
       {down.length > 0 && (
         <Select
@@ -84,7 +92,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
           hint={replaces && "The old machine is revoked, and can never rejoin. Fail over its VMs first."}
         />
       )}
-      {!replaces && <EncryptionOffer whose={whose} />}
+      {!replaces && <EncryptionOffer own={whose === "own"} />}
       {replaces && <DataAtRisk whatIf={whatIf} />}
     </FormDialog>
   );
@@ -108,7 +116,7 @@ export function DenyDialog({ join, onClose }: { join: Join; onClose: () => void 
 }
 
 function Invite() {
-  const [whose, setWhose] = useState<Whose>("own");
+  const [whose, setWhose] = useState<Whose>("office");
   const [invite, setInvite] = useState<Answer<"invite">>();
   const { busy, error, run } = useAction();
   if (invite !== undefined) {
@@ -128,7 +136,11 @@ function Invite() {
     <>
       <WhoseChoice value={whose} onChange={setWhose} />
       <ErrorNote error={error} />
-      <Button kind="primary" busy={busy} onClick={() => run(async () => setInvite(await request("POST", "/v1/invites", rightsOf(whose))))}>
+      <Button
+        kind="primary"
+        busy={busy}
+        onClick={() => run(async () => setInvite(await request("POST", "/v1/invites", inviteTerms(whose))))}
+      >
         Create an invite
       </Button>
     </>
@@ -144,7 +156,7 @@ const WAYS = [
 
 export function InviteDialog({ onClose }: { onClose: () => void }) {
   const { status, joins, machines } = usePool();
-  const [whose, setWhose] = useState<Whose>("own");
+  const [whose, setWhose] = useState<Whose>("office");
   const [way, setWay] = useState<(typeof WAYS)[number]["value"]>(machines.some((machine) => "os" in machine) ? "stick" : "words");
   const [chosen, setChosen] = useState<Join>();
   const endpoint = status?.endpoints?.[0];
@@ -155,7 +167,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
     <Dialog title="Add a machine" onClose={onClose}>
       <Choices label="How should the machine join?" value={way} options={WAYS} onChange={setWay} />
       {way === "stick" && (
-        <StickForm rented={whose === "rented"}>
+        <StickForm whose={whose}>
           <WhoseChoice value={whose} onChange={setWhose} />
         </StickForm>
       )}
@@ -187,7 +199,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
           </p>
         </>
       )}
-      <EncryptionOffer whose={whose} />
+      <EncryptionOffer own={whose !== "rented"} />
     </Dialog>
   );
 }

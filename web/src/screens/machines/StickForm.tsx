@@ -10,6 +10,7 @@ import { Button, Checkbox, ErrorNote, Note, TextField } from "../../ui/index.ts"
 import { useForm } from "../shared/hooks.ts";
 import { RELAY_HINT } from "./paths.ts";
 import { mistakeIn, NO_SETTINGS, stickFile, tidy } from "./stick.ts";
+import { inviteTerms, type Whose } from "./whose.ts";
 
 const INVITE_TTL_S = 7 * 24 * 3600;
 
@@ -81,7 +82,8 @@ function DiskFields({ bind }: Pick<ReturnType<typeof useForm<typeof NO_SETTINGS>
 }
 
 /** `children` is the field that asks whether the machine is rented. */
-export function StickForm({ rented, children }: { rented: boolean; children: ComponentChildren }) {
+export function StickForm({ whose, children }: { whose: Whose; children: ComponentChildren }) {
+  const rented = whose === "rented";
   const { machines } = usePool();
   const { form, bind } = useForm(NO_SETTINGS);
   const [relay, setRelay] = useState(false);
@@ -92,11 +94,11 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
     const mistake = machines.some(({ name }) => name === settings.name)
       ? `A machine named ${settings.name} already exists. Choose another name.`
       : mistakeIn(settings);
+    if (settings.name === "pool") throw new ApiError("invalid", "The name pool is reserved for the web UI. Choose another name.");
     if (mistake !== undefined) throw new ApiError("invalid", mistake);
-    const rights = rented && { rights: relay ? "host,relay,rented" : "host,rented" };
     const invite = await request<Answer<"invite">>("POST", "/v1/invites", {
       ttl_seconds: INVITE_TTL_S,
-      ...rights,
+      ...inviteTerms(whose, relay),
     });
     const file = stickFile(settings, invite.token);
     setMade({ file, id: invite.id, until: invite.expires_unix_ms, erases: settings.erase !== "" });

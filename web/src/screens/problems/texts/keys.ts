@@ -87,7 +87,7 @@ export const KEYS: Texts = {
   },
   "looks-rented": {
     title: "{name} appears to be rented[ ({cloud})]",
-    says: "Mark it as rented and do not let it manage VMs, or its provider could read and delete them.",
+    says: "Its provider could read your VMs and secrets, so mark it as rented, do not let it manage VMs, and replace the secrets as after a theft.",
   },
   "lease-ends": {
     title: "The lease of {name} ends[ in {left}]",
