@@ -47,6 +47,13 @@ files:
   /etc/systemd/system/nmbd.service.d/files.conf: |
     [Service]
     Type=simple
+  # After a restore, nobody may connect until the access that was withdrawn since then has been withdrawn again.
+  /etc/systemd/system/smbd.service.d/files.conf: |
+    [Service]
+    ExecStartPre=/usr/local/sbin/ppn-app counters
+    TimeoutStartSec=15min
+    Restart=on-failure
+    RestartSec=30
   /etc/systemd/system/files-versions.service: |
     [Unit]
     Description=Previous Versions of the shared folders
@@ -163,6 +170,7 @@ setup: |
   systemctl --quiet enable --now smbd nmbd wsdd2 avahi-daemon files-versions.timer files-recycle.timer files-import
 
 people: files people
+counters: files counters
 status: files status
 action: files action
 report: files report "$PPN_SYNC"

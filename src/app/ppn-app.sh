@@ -82,7 +82,7 @@ run_script_of() ( # FOLDER NAME [COMMAND-BEFORE-IT...]
     read_line "$recipe/domain" && PPN_DOMAIN=$line
     read_line "$recipe/web" && PPN_WEB=$line
     if [ -e "$state/sync" ]; then PPN_SYNC=yes; else PPN_SYNC=no; fi
-    export PPN_DOMAIN PPN_WEB PPN_SYNC PPN_LOGINS="$state/logins"
+    export PPN_DOMAIN PPN_WEB PPN_SYNC PPN_LOGINS="$state/logins" PPN_COUNTERS="$state/counters"
     for PPN_SETTING in "$state"/settings/*; do
         case $PPN_SETTING in *'*' | *.ppn-new) continue ;; esac
         if [ -e "${PPN_SETTING%/settings/*}/verbatim/${PPN_SETTING##*/}" ]; then
@@ -114,12 +114,12 @@ keep_route() {
     ip -4 route | grep -q '^default' || ! find_machine || ip -4 route add default via "$machine" metric 30000 2>/dev/null || :
 }
 
-ask_machine() { # PATH
+ask_machine() { # PATH [TEXT-TO-POST]
     find_machine || return 1
     if command -v curl >/dev/null; then
-        curl -fs -m 20 --noproxy '*' "http://$machine/$1"
+        curl -fs -m 20 --noproxy '*' ${2:+--data-binary "$2"} "http://$machine/$1"
     else
-        http_proxy='' timeout 20 wget -qO- "http://$machine/$1" 2>/dev/null
+        http_proxy='' timeout 20 wget -qO- ${2:+--post-data "$2"} "http://$machine/$1" 2>/dev/null
     fi
 }
 
@@ -508,6 +508,8 @@ action() { # NAME [PERSON], with the fields on standard input
     [ -e "$recipe/unfinished" ] || (refresh_people) </dev/null >&2 || :
     export PPN_ACTION="$1" PPN_PERSON="${2-}"
     answer action timeout 600
+    # A change must be safe from a restore by the time the owner learns that it is done.
+    ! has_unsaved_counters || (refresh_counters) </dev/null >&2 || :
 }
 
 # A restore can take hours, during which logins must still be removable. So it has a lock of its own, which the jobs
@@ -573,6 +575,51 @@ refresh_people() {
     rm -f /run/ppn-app.people-failed
     sync
     printf '%s\n' "$people" | write "$state/people" 600
+}
+
+has_unsaved_counters() { differs "$state/counters" "$state/counters-saved"; }
+counters_above() { # LIST OTHER-LIST
+    lines "$2" = "$1" | awk '$0 == "=" { compares = 1 } !compares { other[$1] = $2 } compares && $2 + 0 > other[$1] + 0'
+}
+
+# The pool has a higher counter only if this disk has missed a change. The script may then remove logins that the
+# people script must add again.
+take_counters() { # with the pool's in $pooled
+    [ -n "$(counters_above "$pooled" "$(text_of "$state/counters")")" ] || return 0
+    rm -f "$state/people"
+    lines "$pooled" | run_script counters timeout 600 ||
+        { touch /run/ppn-app.counters-failed && die "The recipe's counters script failed."; }
+}
+
+# A request holds 100 counters (https/core/request.h). An answer that shows no progress ends the loop.
+save_counters() { # with the pool's in $pooled
+    own=$(text_of "$state/counters") last_batch=
+    while batch=$(counters_above "$own" "$pooled" | sed -n 1,100p) && [ -n "$batch" ]; do
+        [ "$batch" != "$last_batch" ] && pooled=$(ask_machine counters "$batch${newline}end$newline") || return 1
+        last_batch=$batch
+    done
+    ! has_unsaved_counters || lines "$own" | write "$state/counters-saved" 600
+}
+
+refresh_counters() {
+    [ -s "$recipe/scripts/counters" ] || return 0
+    if pooled=$(ask_machine counters) && take_counters && save_counters; then
+        [ ! -e /run/ppn-app.counters-failed ] || rm /run/ppn-app.counters-failed
+    elif has_unsaved_counters; then
+        touch /run/ppn-app.counters-failed
+    fi
+}
+
+# A service runs this before it admits anybody. It takes no lock, because a setup may be waiting for that service. If
+# the machine is silent for 30 seconds or refuses (22 from curl), the app starts, and a later refresh catches up.
+await_counters() {
+    [ -s "$recipe/scripts/counters" ] || return 0
+    read_line /proc/uptime && deadline=$((${line%%.*} + 30))
+    until pooled=$(ask_machine counters); do
+        [ $? != 22 ] && read_line /proc/uptime && [ "${line%%.*}" -lt "$deadline" ] || return 0
+        sleep 1
+    done
+    take_counters
 }
 
 reads_sync() { grep -qs PPN_SYNC "$recipe"/scripts/*; }
@@ -648,6 +695,8 @@ findings() { # ok|failed
     [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new space on its disk. Restart it."
     ! has_stale_logins ||
         echo "problem people-failed warning People whom you remove keep their logins, and new ones get none. Set the app up again."
+    [ ! -e /run/ppn-app.counters-failed ] || echo "problem counters-failed warning The pool cannot record its changes of" \
+        "access, so a restore would undo them. Run it on one of your own machines, and upgrade that machine."
     support_problem || :
 }
 
@@ -722,11 +771,12 @@ watch() {
     done
 }
 
-needs_refresh() { [ -s "$recipe/scripts/people" ] || [ -e "$state/proxy" ] || reads_sync; }
+needs_refresh() { [ -s "$recipe/scripts/people" ] || [ -s "$recipe/scripts/counters" ] || [ -e "$state/proxy" ] || reads_sync; }
 
 refresh() { # ROUND
     [ -d "$recipe" ] && [ ! -e "$recipe/unfinished" ] && try_lock job || return 0
     refresh_sync || : # logins must follow the people also on a full disk
+    [ "$1" = 0 ] || (refresh_counters) || : # a status request is round 0, and should not wait another second
     refresh_people
     [ $(($1 % 10)) != 9 ] || refresh_proxy
 }
@@ -754,7 +804,7 @@ plan_parts() { # FOLDER
         END { for (verb in count) if (count[verb] > shown) print verb, count[verb] - shown, "more files" }'
     plan_values "$1"
     ! differs "$1/web" "$recipe/web" || echo "change the web port"
-    for name in preflight setup fetch update check people status action report grow restore download; do
+    for name in preflight setup fetch update check people status action report grow restore download counters; do
         ! differs "$1/scripts/$name" "$recipe/scripts/$name" || echo "store the $name script"
     done
 }
@@ -927,6 +977,7 @@ set_up() {
     [ ! -d "$recipe/previous" ] || { mv "$recipe/previous" "$recipe/obsolete" && rm -r "$recipe/obsolete"; }
     install_proxy
     refresh_proxy
+    refresh_counters
     refresh_people
     sync
     rm "$recipe/unfinished"
@@ -1026,12 +1077,13 @@ plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
 apply:[23] | identify:2 | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
 status:1 | action:[23] | restore:[12] | download:1 | grow:1) "$@" ;;
+counters:1) await_counters ;;
 data:1) text_of "$recipe/data-folder" && echo ;;
 fetch:1 | update:1) run_detached $program "$1" ;;
 install:*) shift && install_packages "$@" ;;
 secret:1) new_secret ;;
 settings:1) names_in "$state/settings" | sed '/\.ppn-new$/d' ;;
 logins:1) text_of "$state/logins" ;;
-*) die "usage: ppn-app check|fetch|update|logins|settings|secret|status|data|grow|restore|download|watch," \
+*) die "usage: ppn-app check|counters|fetch|update|logins|settings|secret|status|data|grow|restore|download|watch," \
     "ppn-app action NAME [PERSON], ppn-app install PACKAGE..., ppn-app plan|apply FOLDER" ;;
 esac

@@ -24,6 +24,7 @@
 #include "node/api/find.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
+#include "node/vms/app_counters.h"
 #include "node/vms/directory.h"
 #include "node/vms/macs.h"
 #include "node/vms/ownership.h"
@@ -52,6 +53,7 @@ struct restore {
     struct node_clone_order order;
     struct ppn_vm_spec named;
     struct ppn_request_id hardware_id; /* the original VM's hardware id */
+    struct ppn_request_id original;    /* its id, or zero if that is not needed */
 };
 
 static const struct api_field restore_fields[] = {
@@ -162,6 +164,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
         return;
     }
     node_phrase_pin(flows->backups, &flows->pool->identity.id);
+    node_counters_inherit(flows, &restore->original, id);
     node_clone_describe(NODE_RESTORE, &restore->order, &task);
     node_serve_begin_task(flows, release(restore), &task);
     free(restore);
@@ -322,17 +325,21 @@ static void on_listed(void *context, const struct node_restic_result *result,
 
     for (size_t i = 0; i < result->count; i++)
         if (strcmp(result->snapshots[i].id, restore->arguments.backup) == 0)
-            restore->hardware_id = result->snapshots[i].vm;
+            restore->original = result->snapshots[i].vm;
+    if (ppn_all_zero(restore->hardware_id.bytes, sizeof(restore->hardware_id)))
+        restore->hardware_id = restore->original;
     claim_name(restore);
 }
 
-/* A hardware id is usually the VM's id, which is in the tags of a backup but not in its manifest. */
+/* The VM's id is in the tags of a backup, but not in its manifest. It names an app's counters, and
+ * is usually also the hardware id. */
 static void find_original(struct restore *restore)
 {
     struct node_restic_request request = {
         .repo = &restore->repo, .context = restore, .done = on_listed};
-    if (restore->arguments.unique ||
-        !ppn_all_zero(restore->hardware_id.bytes, sizeof(restore->hardware_id))) {
+    bool needs_hardware_id = !restore->arguments.unique &&
+                             ppn_all_zero(restore->hardware_id.bytes, sizeof(restore->hardware_id));
+    if (!needs_hardware_id && restore->order.manifest.config.demand.app.name[0] == '\0') {
         claim_name(restore);
         return;
     }

@@ -19,6 +19,7 @@
 #include "node/api/action.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
+#include "node/vms/app_counters.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "node/vms/pool_cpu.h"
@@ -329,6 +330,8 @@ static void begin(const struct node_call *call, enum node_clone_kind kind)
                                      .subject = imports ? arguments->order.manifest.config.name
                                                         : call->vm.info.config.name,
                                      .asker = call->asker};
+    if (kind == NODE_CLONE)
+        node_counters_inherit(call->flows, &call->vm.info.id, &call->task);
     node_clone_describe(kind, &arguments->order, &task);
     node_serve_begin_task(call->flows, call->request, &task);
 }

@@ -4,6 +4,7 @@
 #include "backup/schedule_setting.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"
+#include "node/vms/app_counters.h"
 
 #define RULES(...) &(const struct shared_rules){__VA_ARGS__}
 
@@ -60,6 +61,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"sealing/used", &automatic},
 
     /* What the daemons observe, and write again when it changes. */
+    {NODE_COUNTERS_PREFIX, &automatic},
     {"backup-deletion-wait/", &automatic},
     {"backup-escrow/", &automatic},
     {"backup-expired/", &automatic},

@@ -7,10 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "devices/people/people.h"
 #include "https/authority.h"
 #include "https/core/request.h"
+#include "node/vms/app_counters.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
@@ -19,15 +21,15 @@
 enum {
     REQUEST_S = 20,
     PAUSE_MS = 1000,
-    LIST_MAX = PEOPLE_MAX * (PEOPLE_ID_DIGITS + PEOPLE_NAME_MAX + 2),
-    ANSWER_MAX = LIST_MAX + 256
+    LIST_MAX = PEOPLE_MAX * (PEOPLE_ID_DIGITS + PEOPLE_NAME_MAX + 2)
 };
 
 static const char script[] = {
 #embed "guest.sh" suffix(, '\0')
 };
 
-_Static_assert(sizeof(script) + 256 < ANSWER_MAX, "the script fits into an answer");
+static_assert(NODE_COUNTERS_MAX * (HTTPS_COUNTER_NAME_SIZE + HTTPS_COUNTER_DIGITS_MAX + 4) <
+              NODE_SHARED_VALUE_MAX);
 
 struct https_client {
     struct https_client *next;
@@ -36,7 +38,7 @@ struct https_client {
     struct os_stream *stream;
     struct os_timer timer; /* the deadline of the request, and then the pause before the answer */
     enum https_request request;
-    uint8_t key[HTTPS_PUBLIC_KEY_SIZE];
+    struct https_body body;
     struct os_child *child;
 };
 
@@ -90,6 +92,7 @@ static void drop(struct https_client *client)
     os_listener_release(client->guests->listener);
     os_timer_stop(&client->timer);
     os_child_kill(client->child);
+    node_shared_forget(client->guests->flows->shared, client);
     os_stream_close(client->stream);
     free(client);
 }
@@ -98,16 +101,16 @@ static void drop(struct https_client *client)
 static void answer(struct https_client *client, const char *status, const char *start,
                    const char *rest)
 {
-    char text[ANSWER_MAX];
-    int size =
-        snprintf(text, sizeof(text),
-                 "HTTP/1.0 %s\r\nContent-Type: text/plain\r\nContent-Length: %zu\r\n\r\n%s%s",
-                 status, strlen(start) + strlen(rest), start, rest);
-    if (size < (int)sizeof(text) &&
-        os_stream_write(client->stream, ppn_slice(text, (size_t)size)) == PPN_OK) {
+    char *text;
+    int size = asprintf(
+        &text, "HTTP/1.0 %s\r\nContent-Type: text/plain\r\nContent-Length: %zu\r\n\r\n%s%s", status,
+        strlen(start) + strlen(rest), start, rest);
+    if (size >= 0 && os_stream_write(client->stream, ppn_slice(text, (size_t)size)) == PPN_OK) {
         os_stream_close_after_write(client->stream);
         client->stream = NULL;
     }
+    if (size >= 0)
+        free(text);
     drop(client);
 }
 
@@ -139,7 +142,7 @@ static enum ppn_error certify(struct https_client *client, struct ppn_failure *f
         return ppn_fail_with(
             failure, PPN_ERROR_REFUSED, PPN_NEXT(RENAME),
             "this VM does not have a .ppn name of its own; give it one with {next}");
-    ppn_hex(client->key, sizeof(client->key), key);
+    ppn_hex(client->body.key, sizeof(client->body.key), key);
     return https_certify(flows,
                          json_pack("{sO ss ss}", "authority", authority, "name",
                                    vm.info.config.name, "public_key", key),
@@ -178,6 +181,49 @@ static void send_sync(struct https_client *client)
         answer(client, "503 Service Unavailable", "this VM is not known", "\n");
 }
 
+static void send_counters(void *context, const struct ppn_failure *failure)
+{
+    struct https_client *client = context;
+    const struct node_flows *flows = client->guests->flows;
+    struct node_vm vm;
+    char *list = failure == nullptr && find_vm(flows, client->address, &vm)
+                     ? node_counters_text(flows, &vm.info.id)
+                     : nullptr;
+    if (list != nullptr)
+        answer(client, "200 OK", list, "");
+    else
+        answer(client, "503 Service Unavailable",
+               failure != nullptr ? failure->text : "the counters of this VM are not known", "\n");
+    free(list);
+}
+
+/* Returns NULL if memory runs out. */
+static json_t *counters_json(const struct https_body *body)
+{
+    json_auto_t *values = json_object();
+    for (size_t i = 0; i < body->counter_count; i++) {
+        if (!ppn_json_put(values, body->counters[i].name, json_integer(body->counters[i].value)))
+            return nullptr;
+    }
+    return json_incref(values);
+}
+
+/* The answer waits until the new values are on this node's disk. */
+static void raise_counters(struct https_client *client)
+{
+    const struct node_flows *flows = client->guests->flows;
+    struct ppn_failure failure;
+    struct node_vm vm;
+    json_auto_t *values = counters_json(&client->body);
+    if (client->body.counter_count == 0 || !find_vm(flows, client->address, &vm))
+        send_counters(client, nullptr);
+    else if (vm.info.config.demand.app.name[0] == '\0')
+        answer(client, "403 Forbidden", "only an app can have counters", "\n");
+    else if (node_counters_raise(flows, &vm.info.id, values, send_counters, client, &failure) !=
+             PPN_OK)
+        send_counters(client, &failure);
+}
+
 static enum ppn_error check_on(const struct node_flows *flows, struct ppn_failure *failure)
 {
     if (https_is_on(flows))
@@ -194,6 +240,8 @@ static void on_timer(void *context)
         send_people(client);
     else if (client->request == HTTPS_REQUEST_SYNC)
         send_sync(client);
+    else if (client->request == HTTPS_REQUEST_COUNTERS)
+        raise_counters(client);
     else if (check_on(client->guests->flows, &failure) != PPN_OK)
         answer(client, "404 Not Found", failure.text, "\n");
     else if (client->request != HTTPS_REQUEST_CERTIFICATE)
@@ -216,7 +264,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     struct https_client *client = context;
     if (client->request != HTTPS_REQUEST_INCOMPLETE)
         return bytes.size;
-    client->request = https_request_read(bytes, client->key);
+    client->request = https_request_read(bytes, &client->body);
     if (client->request == HTTPS_REQUEST_INCOMPLETE)
         return 0;
     if (client->request == HTTPS_REQUEST_SCRIPT && https_is_on(client->guests->flows))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Gives the VMs of this node their certificates and the lists of their people, at port 80 of their
+/* Gives the VMs of this node their certificates, people and counters, at port 80 of their
  * gateway, as https/core/request.h describes. The source address identifies the VM: the rules of
  * vm/net/vm_nic.h let a guest send only from its own address, and the answer goes only to its NIC.
  * Each VM may have one connection at a time, and gets at most one certificate or list per

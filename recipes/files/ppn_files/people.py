@@ -6,7 +6,7 @@ import pwd
 import sys
 import time
 
-from . import common, samba, store
+from . import common, samba, store, withdrawals
 from .common import Action, Command, Json, Refused, Request, Status
 from .model import OWNER, RESERVED, Config, Login, free_name, user_name
 
@@ -43,7 +43,8 @@ def take_people(_: list[str]) -> None:
         for person, name in names.items():
             if person not in config.logins:
                 taken.append(user_name(name, taken))
-                config.logins[person] = Login(taken[-1], new_password())
+                config.logins[person] = Login(taken[-1], new_password(),
+                                              suspended=withdrawals.was_suspended(store.counters(), person))
         match_homes(config)
 
 

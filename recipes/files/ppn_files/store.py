@@ -11,7 +11,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import common, samba
+from . import common, samba, withdrawals
 from .common import DATA, Json, Refused
 from .model import HOMES, OWNER, Config, Folder, Login, character_fault, name_key
 
@@ -19,6 +19,7 @@ from .model import HOMES, OWNER, Config, Folder, Login, character_fault, name_ke
 # From then on it refuses, because it would give a scanner or a suspended login access to everyone's folders.
 FORMAT_2_KEYS = {"suspended", "scans_to", "quota", "restriction", "old_scanners", "home_quota"}
 LOGINS = Path(os.environ.get("PPN_LOGINS", "/var/lib/ppn-app/logins"))
+COUNTERS = Path(os.environ.get("PPN_COUNTERS", "/var/lib/ppn-app/counters"))
 # Holds the time of Samba's password file when everything was last applied. Any change or boot removes it.
 APPLIED = common.LOCKS / "applied"
 
@@ -119,8 +120,11 @@ def apply_shares(config: Config, rewrite: bool) -> None:
     common.save("served", shares)
 
 
-def apply_logins(config: Config) -> None:
-    """Give Samba the new passwords, and list the logins for the runner. A password that its user changed is kept."""
+def apply_logins(config: Config) -> dict[str, str]:
+    """Give Samba the new passwords, and list the logins for the runner. A password that its user changed is kept.
+
+    Return the NT hash of each user's password.
+    """
     hashes = samba.password_hashes()
     rows = ""
     for person, login in config.logins.items():
@@ -129,6 +133,7 @@ def apply_logins(config: Config) -> None:
             samba.set_password(login.user, login.password)
             if login.user in hashes:
                 samba.disconnect(lambda user, _: user == login.user)
+            hashes[login.user] = samba.nt_hash(login.password)
             login.pending = False
             write(config)
         else:
@@ -138,6 +143,7 @@ def apply_logins(config: Config) -> None:
         rows += "\t".join(columns) + "\n"
     if not LOGINS.exists() or LOGINS.read_text() != rows:
         common.write_file(LOGINS, rows)
+    return hashes
 
 
 def apply_suspensions(config: Config) -> None:
@@ -156,14 +162,35 @@ def apply_suspensions(config: Config) -> None:
     common.save("disabled", {"users": sorted(suspended)})
 
 
+def counters() -> withdrawals.Counters:
+    """Return the counters of the changes that this disk has."""
+    return dict(common.load("withdrawals").get("counters", {}))
+
+
+def count_withdrawals(grants: withdrawals.Grants, pool: withdrawals.Counters) -> None:
+    """Raise the counters for what has changed since the last call, and to the pool's. List them for the runner."""
+    before = common.load("withdrawals")
+    raised = withdrawals.count(before.get("counters", {}), before.get("grants", {}), grants)
+    raised |= {key: value for key, value in pool.items() if value > raised.get(key, 0)}
+    if (after := {"grants": grants, "counters": raised}) != before:
+        common.save("withdrawals", after)
+
+    rows = "".join(f"{key} {value}\n" for key, value in sorted(raised.items()))
+    if rows != (COUNTERS.read_text() if COUNTERS.exists() else ""):
+        common.write_file(COUNTERS, rows)
+
+
 def passwords_time() -> str:
     """Return a text that changes when somebody changes their password."""
     return str(samba.PASSWORDS.stat().st_mtime_ns) if samba.PASSWORDS.exists() else ""
 
 
 @contextlib.contextmanager
-def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
-    """Let the caller change the folders and logins. If it raises an error, nothing has changed."""
+def change(rewrite: bool = False, wait: float = 30, pool: withdrawals.Counters | None = None) -> Iterator[Config]:
+    """Let the caller change the folders and logins. If it raises an error, nothing has changed.
+
+    A caller that repeats missed withdrawals passes the pool's counters, which are adopted once Samba enforces them.
+    """
     with common.lock("folders", wait):
         config = read()
         yield config
@@ -176,8 +203,9 @@ def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
             samba.remove_user(user)
         # The shares come first, so that a reused user name never gets the permissions of its previous user.
         apply_shares(config, rewrite)
-        apply_logins(config)
+        hashes = apply_logins(config)
         apply_suspensions(config)
+        count_withdrawals(withdrawals.grants(config, hashes), pool or {})
         # This comes last, so that a permission can be revoked while the volume is full or damaged.
         if common.is_mounted():
             for directory in [HOMES, *(folder.directory for folder in config.shared())]:

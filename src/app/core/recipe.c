@@ -12,11 +12,11 @@
 #define KEYS                                                                                       \
     "name title description system cpus memory disk lan ports web address packages files "         \
     "settings data preflight setup fetch update check people status action report grow restore "   \
-    "download min-memory"
+    "download counters min-memory"
 
-const char *const app_script_names[APP_SCRIPTS] = {"setup", "update",  "check",     "people",
-                                                   "fetch", "status",  "action",    "report",
-                                                   "grow",  "restore", "preflight", "download"};
+const char *const app_script_names[APP_SCRIPTS] = {
+    "setup",  "update", "check",   "people",    "fetch",    "status",  "action",
+    "report", "grow",   "restore", "preflight", "download", "counters"};
 
 struct reading {
     struct app_yaml *yaml;

@@ -14,7 +14,7 @@ enum {
     APP_FILES_MAX = 512, /* files that a recipe or Compose file names; a folder counts as one */
     APP_SETTINGS_MAX = 32,
     APP_PATH_MAX = 240,
-    APP_SCRIPTS = 12
+    APP_SCRIPTS = 13
 };
 
 extern const char *const app_script_names[APP_SCRIPTS];

@@ -25,8 +25,31 @@ static enum https_request read_key(const char *body, uint8_t key[static HTTPS_PU
     return good ? HTTPS_REQUEST_CERTIFICATE : HTTPS_REQUEST_BAD;
 }
 
-enum https_request https_request_read(struct ppn_slice bytes,
-                                      uint8_t key[static HTTPS_PUBLIC_KEY_SIZE])
+static enum https_request read_counters(const char *line, struct https_body *body)
+{
+    for (const char *end; (end = strchr(line, '\n')) != nullptr; line = end + 1) {
+        if (ppn_text_after(line, "end\n") != nullptr)
+            return HTTPS_REQUEST_COUNTERS;
+        if (strspn(line, "0123456789abcdef") != HTTPS_COUNTER_NAME_SIZE ||
+            line[HTTPS_COUNTER_NAME_SIZE] != ' ' ||
+            body->counter_count == HTTPS_REQUEST_COUNTERS_MAX)
+            return HTTPS_REQUEST_BAD;
+
+        const char *value = line + HTTPS_COUNTER_NAME_SIZE + 1;
+        size_t digits = strspn(value, "0123456789");
+        if (digits == 0 || digits > HTTPS_COUNTER_DIGITS_MAX || value + digits != end)
+            return HTTPS_REQUEST_BAD;
+
+        struct https_counter *counter = &body->counters[body->counter_count++];
+        *counter = (struct https_counter){};
+        memcpy(counter->name, line, HTTPS_COUNTER_NAME_SIZE);
+        for (; value < end; value++)
+            counter->value = counter->value * 10 + (uint32_t)(*value - '0');
+    }
+    return HTTPS_REQUEST_INCOMPLETE;
+}
+
+enum https_request https_request_read(struct ppn_slice bytes, struct https_body *body)
 {
     char text[HTTPS_REQUEST_MAX + 1] = "";
     if (bytes.size > HTTPS_REQUEST_MAX)
@@ -40,8 +63,13 @@ enum https_request https_request_read(struct ppn_slice bytes,
         return HTTPS_REQUEST_PEOPLE;
     if (ppn_text_after(text, "GET /sync ") != NULL)
         return HTTPS_REQUEST_SYNC;
+    body->counter_count = 0;
+    if (ppn_text_after(text, "GET /counters ") != NULL)
+        return HTTPS_REQUEST_COUNTERS;
+    if (ppn_text_after(text, "POST /counters ") != NULL)
+        return read_counters(blank_line + 4, body);
     if (ppn_text_after(text, "GET /certificate ") != NULL)
         return HTTPS_REQUEST_SCRIPT;
-    return ppn_text_after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, key)
+    return ppn_text_after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, body->key)
                                                               : HTTPS_REQUEST_BAD;
 }
