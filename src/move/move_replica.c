@@ -64,6 +64,13 @@ enum node_old_disk node_move_old_disk(const struct node_flows *flows,
     return updates ? NODE_OLD_DISK_REPLICA : NODE_OLD_DISK_UNREPLACED;
 }
 
+static void on_fitted(void *context, const struct ppn_failure *failure)
+{
+    struct node_move_catching_up *state = context;
+    state->fitted = state->fitting;
+    state->fit = failure != NULL ? *failure : (struct ppn_failure){};
+}
+
 enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_departure *departure,
                                   const struct ppn_ownership_record *move,
                                   struct node_move_catching_up *state, struct ppn_request_id *point,
@@ -71,6 +78,14 @@ enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_depa
 {
     if (state->ended)
         return PPN_OK;
+    if (state->fitted && state->fit.code == PPN_ERROR_NO_SPACE)
+        *state = (struct node_move_catching_up){};
+    if (state->fitting) {
+        state->ended = state->fitted;
+        *failure = state->fit;
+        return state->fitted ? state->fit.code : PPN_ERROR_BUSY;
+    }
+
     if (!state->begun) {
         if (vm_departure_allow_rounds(departure, failure) != PPN_OK)
             return failure->code;
@@ -81,11 +96,18 @@ enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_depa
                                                  state->since_ms, point, failure);
     if (error == PPN_ERROR_BUSY)
         return error;
+
     vm_departure_forbid_rounds(departure);
-    state->ended = true;
     if (error == PPN_OK && !node_replicas_has_snapshots(flows->replicas, &move->vm,
                                                         vm_departure_snapshot_count(departure)))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "its snapshots have changed in the meantime; try the move again");
-    return error;
+        error = ppn_fail(failure, PPN_ERROR_CONFLICT,
+                         "its snapshots have changed in the meantime; try the move again");
+    if (error != PPN_OK || !vm_departure_status(departure).running) {
+        state->ended = true;
+        return error;
+    }
+
+    state->fitting = true;
+    vm_departure_fit_changes(departure, point, on_fitted, state);
+    return PPN_ERROR_BUSY;
 }

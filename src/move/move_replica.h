@@ -26,10 +26,13 @@ enum node_old_disk node_move_old_disk(const struct node_flows *flows,
 /* Brings the replica up to date. Zero it, and then call node_move_catch_up periodically. */
 struct node_move_catching_up {
     bool begun, ended;
+    bool fitting, fitted; /* vm_departure_fit_changes has been called, and has answered */
+    struct ppn_failure fit;
     int64_t since_ms;
 };
 /* Returns BUSY if it must be called again. After OK, the replica is at *point, which is newer than
- * the first call, and stays there while the departure is open. */
+ * the first call, and stays there while the departure is open. The changes since then fit on this
+ * machine. */
 enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_departure *departure,
                                   const struct ppn_ownership_record *move,
                                   struct node_move_catching_up *state, struct ppn_request_id *point,

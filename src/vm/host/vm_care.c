@@ -38,8 +38,8 @@
 enum {
     START_LOOK_MS = 1000,
     HOUR_S = 3600,
-    SHORT_S = 600,         /* a disk is full this long before trash is deleted */
-    SHORT_PAUSED_S = 30,   /* the same while a guest is paused */
+    SHORT_S = 600,       /* a disk is full this long before trash is deleted */
+    SHORT_PAUSED_S = 30, /* the same while a guest is paused */
 };
 
 /* ---- guests without cloud-init ---- */
@@ -346,9 +346,8 @@ static void measure_trash(struct vm_host *host)
     for (uint32_t i = 0; i < host->instance_count; i++) {
         const struct vm_record *record = &host->instances[i]->vm.record;
         if (record->status.state == PPN_VM_TRASHED)
-            job->entries[job->count++] = (struct usage){
-                .id = record->id,
-                .disk_bytes = ppn_vm_image_bytes(&record->config)};
+            job->entries[job->count++] =
+                (struct usage){.id = record->id, .disk_bytes = ppn_vm_image_bytes(&record->config)};
     }
 
     if (job->count == 0 || os_worker_submit(host->worker, measure, on_measured, job)) {
@@ -393,6 +392,12 @@ static bool trash_resumes_thin(const struct vm_host *host, const struct ppn_disk
                                     .trash_bytes = vm_trash_evictable_bytes(host)});
 }
 
+static void resume(struct vm_instance *instance)
+{
+    if (!instance->thin.held)
+        vm_instance_event(instance, VM_EVENT_ROOM, NULL);
+}
+
 static void look_at_disk(struct vm_host *host)
 {
     bool paused = false, thin_paused = false;
@@ -412,13 +417,8 @@ static void look_at_disk(struct vm_host *host)
     look_at_trash(host, room && !(thin_paused && trash_resumes_thin(host, &space)), paused);
     for (uint32_t i = 0; i < host->instance_count && room && paused; i++)
         if (!host->instances[i]->vm.record.config.demand.thin)
-            vm_instance_event(host->instances[i], VM_EVENT_ROOM, NULL);
+            resume(host->instances[i]);
     vm_thin_review(host);
-}
-
-static void resume(struct vm_instance *instance)
-{
-    vm_instance_event(instance, VM_EVENT_ROOM, NULL);
 }
 
 static void on_thin(void *context)

@@ -122,6 +122,7 @@ struct vm_thin {
     struct os_child *setter; /* NULL unless a child is setting the limit */
     bool lifted;             /* see vm_thin_lift */
     bool stale;              /* a move waits for the next review */
+    bool held;               /* see vm_thin_hold */
 };
 
 /* An advance of the source table that its file does not show yet (vm_increment_table.c), or zeros. */

@@ -16,6 +16,7 @@
 #include "vm/host/vm_reservation.h"
 #include "vm/host/vm_resources.h"
 #include "vm/host/vm_state.h"
+#include "vm/job/vm_script.h"
 
 #define UNLIMITED UINT64_MAX
 
@@ -271,6 +272,13 @@ void vm_thin_explain_pause(struct vm_instance *instance, struct vm_event *event)
 {
     struct vm_thin *thin = &instance->thin;
 
+    if (thin->held && !vm_qmp_write_failed(instance->qmp)) {
+        event->disk_full = true;
+        event->text = "its machine has no space for what it writes during a move; it resumes "
+                      "automatically once its replica is up to date";
+        return;
+    }
+
     adopt_limit(instance);
     bool limited = is_thin(instance) || thin->applied_bytes != UNLIMITED || thin->setting_bytes > 0;
     if (!limited || event->disk_full || !vm_qmp_write_failed(instance->qmp))
@@ -400,6 +408,17 @@ void vm_thin_grant(struct vm_instance *instance, uint64_t bytes)
     if (granted != instance->thin.granted_bytes)
         review_now(instance);
     instance->thin.granted_bytes = granted;
+}
+
+void vm_thin_hold(struct vm_instance *instance, struct vm_script *script)
+{
+    instance->thin.held = true;
+    vm_script_send(script, "stop", NULL);
+}
+
+void vm_thin_release(struct vm_instance *instance)
+{
+    instance->thin.held = false;
 }
 
 bool vm_thin_is_exhausted(const struct vm_instance *instance)

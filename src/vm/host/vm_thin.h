@@ -34,6 +34,7 @@
 struct vm_event;
 struct vm_host;
 struct vm_instance;
+struct vm_script;
 
 /* The work of the timer host->thin: moves the limits, and calls `resume` for each paused VM that has space again. */
 void vm_thin_reconcile(struct vm_host *host, void (*resume)(struct vm_instance *instance));
@@ -61,6 +62,10 @@ bool vm_thin_lift(struct vm_instance *instance);
 void vm_thin_restore(struct vm_instance *instance);
 /* The space that QEMU can count on for its tables and dirty bitmaps while the limit is lifted. */
 uint64_t vm_thin_table_bytes(const struct vm_instance *instance);
+/* Pauses the guest as a full disk would, through the script's connection. It is not resumed
+ * automatically until vm_thin_release. Each call sends a command to QEMU. */
+void vm_thin_hold(struct vm_instance *instance, struct vm_script *script);
+void vm_thin_release(struct vm_instance *instance);
 /* Whether the guest has written all that it may. */
 bool vm_thin_is_exhausted(const struct vm_instance *instance);
 /* Lets the disk grow by this much from now on, however full the machine is. 0 withdraws the

@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "base/name.h"
+#include "base/number.h"
 #include "base/space.h"
 #include "os/os_clock.h"
 #include "os/os_delete.h"
@@ -26,6 +27,7 @@
 #include "vm/host/vm_folder.h"
 #include "vm/host/vm_io_limits.h"
 #include "vm/host/vm_shared.h"
+#include "vm/host/vm_thin.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/increment/vm_increment_session.h"
@@ -226,6 +228,26 @@ static void claim_space(struct vm_script *script)
                             : "to a machine with PPN 0.3.0; upgrade that one, or free up space"));
 }
 
+/* A round that a move waits for must not give way, so the guest is paused before the scratch file
+ * fills the disk. That happens only where an overlay would get no more space either, and once the
+ * file has taken half of what was left. */
+static void hold_guest_if_full(struct vm_session *session)
+{
+    enum { IDLE_BYTES = 1024 * 1024 };
+    struct vm_instance *instance = vm_instance_find(session->scope.host, &session->scope.id);
+    struct stat file;
+    if (!instance || instance->thin.held || session->off || !session->exported ||
+        work_of(session) != PPN_WORK_EVACUATION || stat(session->increment.path, &file) != 0)
+        return;
+
+    struct ppn_disk_figures disk = os_space_at(session->script.directory);
+    uint64_t copied =
+        ppn_minus((uint64_t)file.st_size, vm_increment_bytes_max(session->increment.disk_bytes, 0));
+    if (ppn_disk_allowance(PPN_WORK_GUEST, disk) == 0 &&
+        copied > ppn_max(ppn_disk_allowance(PPN_WORK_CLEANUP, disk), IDLE_BYTES))
+        vm_thin_hold(instance, &session->script);
+}
+
 void vm_session_watch(struct vm_session *session)
 {
     const struct ppn_failure full = {.code = PPN_ERROR_NO_SPACE,
@@ -236,6 +258,7 @@ void vm_session_watch(struct vm_session *session)
                                               .text = "nobody fetched the VM's changes"};
     struct ppn_instant limit = ppn_after(session->idle_since, ppn_seconds(VM_INCREMENT_IDLE_S));
     struct ppn_failure corrupt;
+    hold_guest_if_full(session);
     if (session->request.done && vm_check_mark(session->scope.host, &session->scope.id, &corrupt))
         vm_session_stop(session, &corrupt);
     else if (session->promised_bytes > 0 && lacking_bytes(session, 1) > 0)
@@ -431,6 +454,7 @@ static void start_job(struct vm_script *script)
                                               .bitmap = selection,
                                               .bitmap_mode = selection ? "never" : NULL,
                                               .workers = JOB_WORKERS,
+                                              .below_device = !session->off,
                                               .next_bitmap = name,
                                               .granularity = granularity,
                                               .copied_bitmap = streams(session) ? source : NULL,

@@ -297,6 +297,10 @@ void vm_block_backup(struct vm_script *script, const struct vm_block_backup *bac
                   backup->device, "target", backup->target, "sync", backup->sync, "bitmap",
                   backup->bitmap, "bitmap-mode", backup->bitmap_mode, "auto-dismiss", false,
                   "x-perf", "max-workers", backup->workers);
+    if (backup->below_device)
+        (void)json_object_update_new(job,
+                                     json_pack("{s:s, s:s, s:b}", "on-source-error", "stop",
+                                               "on-target-error", "stop", "auto-finalize", false));
     if (!backup->next_bitmap) {
         vm_script_command(script, "blockdev-backup", job);
         return;
@@ -318,8 +322,9 @@ void vm_block_commit(struct vm_script *script, const char *job, const char *devi
                      const char *base)
 {
     vm_script_command(script, "block-commit",
-                      json_pack("{s:s, s:s, s:s*, s:s, s:b}", "job-id", job, "device", device,
-                                "top-node", top, "base-node", base, "auto-dismiss", false));
+                      json_pack("{s:s, s:s, s:s*, s:s, s:s, s:b}", "job-id", job, "device", device,
+                                "top-node", top, "base-node", base, "on-error",
+                                top ? "report" : "stop", "auto-dismiss", false));
 }
 
 void vm_block_complete(struct vm_script *script, const char *job)

@@ -96,6 +96,7 @@ struct vm_block_backup {
     const char *job, *device, *target, *sync;
     const char *bitmap, *bitmap_mode; /* or NULL */
     int workers;
+    bool below_device; /* the job's filter may be right below a disk device (vm_qmp_job.c) */
     /* If set, a persistent bitmap of this name begins on the device at the same moment. */
     const char *next_bitmap;
     uint32_t granularity;

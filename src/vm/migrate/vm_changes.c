@@ -3,15 +3,23 @@
  * into a file. A move to the replica's machine sends this file instead of the disk.
  *
  * The file is written under the name of the next overlay, and gets the name of VM_LAYER_CHANGES
- * once it is durable. A merge deletes either like any unrecorded overlay. */
+ * once it is durable. A merge deletes either like any unrecorded overlay.
+ *
+ * No round can follow once the disk is frozen, so vm_changes_fit makes sure beforehand that the file
+ * will fit. */
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/json.h"
+#include "base/number.h"
 #include "os/os_file.h"
+#include "os/os_space.h"
+#include "vm/host/vm_damage.h"
 #include "vm/host/vm_folder.h"
+#include "vm/host/vm_thin.h"
+#include "vm/increment/vm_increment_bitmaps.h"
 #include "vm/json/vm_json.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
@@ -19,6 +27,10 @@
 #define CHANGES "changes" /* the job, and the node of the file */
 
 enum { WORKERS = 4 }; /* each worker uses up to 1 MiB of the VM's memory limit */
+enum {
+    CLUSTER_BYTES = 64 * 1024,     /* of the file; QEMU copies whole clusters */
+    SMALL_BYTES = 16 * 1024 * 1024 /* a paused guest may wait for a file of this size */
+};
 
 static uint32_t unfinished_layer(const struct vm_script *script)
 {
@@ -91,7 +103,7 @@ static void open_file(struct vm_script *script)
 
 /* A point's id is random, so it occurs in the name of only one bitmap
  * (vm/increment/vm_increment.h). */
-static const char *find_bitmap(const struct vm_script *script)
+static const json_t *find_bitmap(const struct vm_script *script)
 {
     const json_t *disk = ppn_json_item(script->result, "node-name", vm_layer(0).node);
     const json_t *bitmaps = json_object_get(disk, "dirty-bitmaps");
@@ -102,20 +114,21 @@ static const char *find_bitmap(const struct vm_script *script)
         const char *name = json_string_value(json_object_get(bitmap, "name"));
         if (name && strstr(name, point) && json_is_true(json_object_get(bitmap, "recording")) &&
             !json_is_true(json_object_get(bitmap, "inconsistent")))
-            return name;
+            return bitmap;
     }
     return NULL;
 }
 
 static void start_job(struct vm_script *script)
 {
-    struct vm_block_backup backup = {.job = CHANGES,
-                                     .device = vm_layer(0).node,
-                                     .target = CHANGES,
-                                     .sync = "bitmap",
-                                     .bitmap = find_bitmap(script),
-                                     .bitmap_mode = "never",
-                                     .workers = WORKERS};
+    struct vm_block_backup backup = {
+        .job = CHANGES,
+        .device = vm_layer(0).node,
+        .target = CHANGES,
+        .sync = "bitmap",
+        .bitmap = json_string_value(json_object_get(find_bitmap(script), "name")),
+        .bitmap_mode = "never",
+        .workers = WORKERS};
     if (backup.bitmap)
         vm_block_backup(script, &backup);
     else
@@ -170,4 +183,69 @@ void vm_changes_write(struct vm_script *script)
     static vm_script_step *const steps[] = {
         vm_step_settle, check_need, vm_changes_close, make_file, fill_file, finish_file, NULL};
     vm_script_call(script, steps);
+}
+
+/* ---- space for the file ---- */
+
+/* In the worst case, each dirty block is in a cluster of its own. Returns 0 if the bitmap is lost,
+ * which start_job reports. */
+static uint64_t file_bytes_max(const struct vm_script *script)
+{
+    const json_t *bitmap = find_bitmap(script);
+    uint64_t block = ppn_json_count(bitmap, "granularity");
+    if (block == 0)
+        return 0;
+
+    uint64_t dirty = ppn_min(vm_bitmap_bytes(bitmap), VM_DISK_MAX);
+    return dirty * ppn_max(CLUSTER_BYTES / block, 1);
+}
+
+static void ask_for_round(struct vm_script *script)
+{
+    vm_script_fail(script, PPN_ERROR_NO_SPACE, "the VM's latest changes do not fit on its machine");
+}
+
+/* Twice the file's size is needed, because a running guest fills its overlay meanwhile. Otherwise
+ * the guest keeps running only while each round halves the changes. */
+static void hold_if_short(struct vm_script *script)
+{
+    struct vm_departure *departure = script->owner;
+    struct vm_instance *instance = vm_instance_of(script);
+    uint64_t bytes = file_bytes_max(script), before = departure->changed_bytes;
+
+    departure->changed_bytes = bytes;
+    if (ppn_disk_allowance(PPN_WORK_REPLICATION, os_space_at(script->directory)) > 2 * bytes)
+        vm_script_return(script);
+    else if (!instance->thin.held && bytes > SMALL_BYTES && (before == 0 || bytes <= before / 2))
+        ask_for_round(script);
+    else
+        vm_thin_hold(instance, script);
+}
+
+/* The guest is paused now, so one more round leaves no changes at all. */
+static void require_small_file(struct vm_script *script)
+{
+    uint64_t available = ppn_disk_allowance(PPN_WORK_CLEANUP, os_space_at(script->directory));
+    if (file_bytes_max(script) > ppn_min(available / 2, SMALL_BYTES))
+        ask_for_round(script);
+}
+
+void vm_changes_fit(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_block_query_nodes, hold_if_short,
+                                            vm_block_query_nodes, require_small_file, NULL};
+    if (vm_has_process(script))
+        vm_script_call(script, steps);
+}
+
+/* It does not ask whether the guest was held, because an earlier daemon may have paused it. */
+void vm_changes_release_guest(struct vm_script *script)
+{
+    struct vm_instance *instance = vm_instance_of(script);
+    bool stays_paused =
+        instance->vm.record.status.balloon.exceeded || vm_damage_of(instance)->pausing;
+
+    vm_thin_release(instance);
+    if (vm_has_process(script) && !stays_paused)
+        vm_step_go_on(script);
 }

@@ -68,6 +68,7 @@ void vm_departure_close(struct vm_departure *departure)
     if (instance) {
         instance->departing = instance->catching_up = instance->moves_live = false;
         vm_thin_grant(instance, 0);
+        vm_thin_release(instance);
         if (!instance->vm.record.transit.merging)
             vm_thin_restore(instance);
     }
@@ -335,10 +336,18 @@ void vm_departure_forbid_rounds(struct vm_departure *departure)
         instance->catching_up = false;
 }
 
+void vm_departure_fit_changes(struct vm_departure *departure, const struct ppn_request_id *point,
+                              vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {vm_step_settle, vm_changes_fit, NULL};
+    departure->point = *point;
+    begin(departure, steps, done, context);
+}
+
 void vm_departure_write_changes(struct vm_departure *departure, const struct ppn_request_id *point,
                                 vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {vm_changes_write, NULL};
+    static vm_script_step *const steps[] = {vm_changes_write, vm_changes_release_guest, NULL};
     departure->point = *point;
     begin(departure, steps, done, context);
 }
@@ -451,6 +460,7 @@ static void merge(struct vm_script *script)
     struct vm_transit transit = vm_transit_of(script);
     if (transit.overlays > 0 || transit.merging) {
         const struct vm_departure *departure = script->owner;
+        vm_thin_release(vm_instance_of(script)); /* the merge resumes the guest */
         vm_merge_want(vm_instance_of(script), departure->tracks ? &departure->point : NULL);
         return;
     }
@@ -459,6 +469,7 @@ static void merge(struct vm_script *script)
         vm_move_path(script->directory, layer, path);
         (void)!os_delete(path, NULL);
     }
+    vm_changes_release_guest(script);
 }
 
 void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context)

@@ -123,6 +123,11 @@ uint32_t vm_departure_snapshot_count(const struct vm_departure *departure);
 enum ppn_error vm_departure_allow_rounds(struct vm_departure *departure,
                                          struct ppn_failure *failure) PPN_CHECK;
 void vm_departure_forbid_rounds(struct vm_departure *departure);
+/* Call it after such a round. NO_SPACE means that another round is needed, because the changes since
+ * `point` may not fit on this machine. If space is short, the guest is paused until `write_changes`
+ * or `merge`. */
+void vm_departure_fit_changes(struct vm_departure *departure, const struct ppn_request_id *point,
+                              vm_done_fn *done, void *context);
 /* Writes VM_LAYER_CHANGES, unless it exists. It is an overlay that turns the disk at a round's
  * point into layer 0. Call it after freeze(0), or for a VM that was locked before that round. */
 void vm_departure_write_changes(struct vm_departure *departure, const struct ppn_request_id *point,

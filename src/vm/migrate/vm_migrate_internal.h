@@ -96,6 +96,7 @@ struct vm_departure {
     struct vm_record *packed;
     struct vm_sending sending;
     struct ppn_request_id point; /* from vm_departure_write_changes or vm_departure_track */
+    uint64_t changed_bytes;      /* at the last vm_departure_fit_changes */
     bool tracks;
     bool took_over; /* the overlays come from a merge that ran out of space */
 };
@@ -132,6 +133,9 @@ json_t *vm_peer_options(bool read_only);
 /* The steps of vm_departure_write_changes, and the steps that remove their leftovers from QEMU. */
 void vm_changes_write(struct vm_script *script);
 void vm_changes_close(struct vm_script *script);
+/* The steps of vm_departure_fit_changes, and those that resume a guest which it has paused. */
+void vm_changes_fit(struct vm_script *script);
+void vm_changes_release_guest(struct vm_script *script);
 
 /* Runs before disk.qcow2 is frozen. Dirty bitmaps for which the disk has no space are kept in
  * memory only. */

@@ -231,12 +231,14 @@ static void open_peer(struct vm_script *script)
     vm_block_add(script, vm_peer_options(false));
 }
 
+/* vm_qmp_job.c explains the error policy. */
 static void start_mirror(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-mirror",
-                      json_pack("{s:s, s:s, s:s, s:s, s:i, s:b}", "job-id", VM_MIRROR_JOB, "device",
-                                vm_layer(script->scope->top).node, "target", VM_PEER_NODE, "sync",
-                                "top", "buf-size", MIRROR_BUFFER_BYTES, "auto-dismiss", false));
+                      json_pack("{s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:b}", "job-id", VM_MIRROR_JOB,
+                                "device", vm_layer(script->scope->top).node, "target", VM_PEER_NODE,
+                                "sync", "top", "buf-size", MIRROR_BUFFER_BYTES, "on-source-error",
+                                "stop", "on-target-error", "stop", "auto-dismiss", false));
 }
 
 static void on_mirrored(void *context, uint64_t done_bytes, uint64_t total_bytes)

@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: ISC
-/* Waits for a QEMU job by polling. An event only triggers an early poll, so losing one is safe. */
+/* Waits for a QEMU block job by polling. An event only triggers an early poll, so losing one is safe.
+ *
+ * A job whose filter is directly below a guest's disk device must not end by itself. If QEMU 7.2
+ * removes that filter while it pauses the guest, for example on a full disk, it releases the wrong
+ * node. The filter then stays forever, and no other job can start. So such a job is started with the
+ * error policy "stop", and without "auto-finalize" if it can finish while the guest runs. This file
+ * then ends it with a command, which QEMU does not run during a pause. */
 
 #include <string.h>
 
@@ -37,25 +43,51 @@ static bool is(const json_t *object, const char *key, const char *text)
     return value && strcmp(value, text) == 0;
 }
 
+static void command(struct vm_qmp_job *job, const char *name, vm_qmp_reply_fn *done)
+{
+    job->asking = true;
+    vm_qmp_execute(&job->query, job->loop, job->watch.qmp,
+                   &(struct vm_qmp_command){.name = name,
+                                            .arguments = json_pack("{s:s}", "id", job->id),
+                                            .patient = true,
+                                            .done = done,
+                                            .context = job});
+}
+
 static void concluded(struct vm_qmp_job *job, const json_t *state)
 {
     const char *error = json_string_value(json_object_get(state, "error"));
-    if (error)
+    bool aborted = job->outcome.code != PPN_OK;
+    if (!aborted && error)
         (void)vm_output_fail(&job->outcome, PPN_ERROR_REFUSED, "QEMU", error);
-    else if (job->wait.goal == VM_QMP_JOB_READY)
+    else if (!aborted && job->wait.goal == VM_QMP_JOB_READY)
         (void)ppn_fail(&job->outcome, PPN_ERROR_CANCELLED, "QEMU's job ended before it was ready");
-    job->asking = true;
-    vm_qmp_execute(&job->query, job->loop, job->watch.qmp,
-                   &(struct vm_qmp_command){.name = "job-dismiss",
-                                            .arguments = json_pack("{s:s}", "id", job->id),
-                                            .done = on_dismissed,
-                                            .context = job});
+    command(job, "job-dismiss", on_dismissed);
+}
+
+/* The next poll shows what the command has achieved. */
+static void on_ending(void *context, json_t *, const struct ppn_failure *failure)
+{
+    struct vm_qmp_job *job = context;
+    job->asking = false;
+    os_timer_after(&job->poll, ppn_ms(failure ? VM_QMP_JOB_POLL_MS : 0));
+}
+
+/* QEMU reports only whether the error was ENOSPC. The job is aborted once it has paused, so that it
+ * has no requests left, and ends at once. */
+static void abort_stopped(struct vm_qmp_job *job, const json_t *state)
+{
+    if (is(state, "io-status", "nospace"))
+        (void)ppn_fail(&job->outcome, PPN_ERROR_NO_SPACE, "QEMU: No space left on device");
+    else
+        (void)ppn_fail(&job->outcome, PPN_ERROR_REFUSED, "QEMU could not read or write a block");
+    command(job, "job-cancel", on_ending);
 }
 
 static void advance(struct vm_qmp_job *job, const json_t *state)
 {
     struct ppn_instant now = os_now(job->loop);
-    uint64_t done_bytes = ppn_json_count(state, "current-progress");
+    uint64_t done_bytes = ppn_json_count(state, "offset");
     if (done_bytes != job->done_bytes)
         job->moved = now;
     job->done_bytes = done_bytes;
@@ -66,8 +98,7 @@ static void advance(struct vm_qmp_job *job, const json_t *state)
     }
     os_timer_after(&job->poll, ppn_ms(job->changed ? 0 : VM_QMP_JOB_POLL_MS));
     if (job->wait.on_progress)
-        job->wait.on_progress(job->wait.context, done_bytes,
-                              ppn_json_count(state, "total-progress"));
+        job->wait.on_progress(job->wait.context, done_bytes, ppn_json_count(state, "len"));
 }
 
 static void on_jobs(void *context, json_t *result, const struct ppn_failure *failure)
@@ -76,8 +107,10 @@ static void on_jobs(void *context, json_t *result, const struct ppn_failure *fai
     const json_t *state = NULL;
     job->asking = false;
     for (size_t i = 0; i < json_array_size(result); i++)
-        if (is(json_array_get(result, i), "id", job->id))
+        if (is(json_array_get(result, i), "device", job->id))
             state = json_array_get(result, i);
+
+    bool failed = is(state, "io-status", "failed") || is(state, "io-status", "nospace");
     if (failure) {
         job->outcome = *failure;
         finish(job);
@@ -86,7 +119,11 @@ static void on_jobs(void *context, json_t *result, const struct ppn_failure *fai
         finish(job);
     } else if (is(state, "status", "concluded")) {
         concluded(job, state);
-    } else if (job->wait.goal == VM_QMP_JOB_READY &&
+    } else if (is(state, "status", "pending")) {
+        command(job, "job-finalize", on_ending);
+    } else if (failed && (is(state, "status", "paused") || is(state, "status", "standby"))) {
+        abort_stopped(job, state);
+    } else if (job->wait.goal == VM_QMP_JOB_READY && !failed && job->outcome.code == PPN_OK &&
                (is(state, "status", "ready") || is(state, "status", "standby"))) {
         finish(job);
     } else {
@@ -103,9 +140,10 @@ static void ask(void *context)
         return;
     job->asking = true;
     os_timer_stop(&job->poll);
-    vm_qmp_execute(&job->query, job->loop, job->watch.qmp,
-                   &(struct vm_qmp_command){
-                       .name = "query-jobs", .patient = true, .done = on_jobs, .context = job});
+    vm_qmp_execute(
+        &job->query, job->loop, job->watch.qmp,
+        &(struct vm_qmp_command){
+            .name = "query-block-jobs", .patient = true, .done = on_jobs, .context = job});
 }
 
 static void on_event(void *context, const char *name, json_t *data)

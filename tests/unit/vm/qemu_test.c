@@ -254,6 +254,45 @@ Test(qemu, a_mirror_gets_ready_ends_and_is_dismissed)
     cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_ERROR_NOT_FOUND);
 }
 
+/* Starts a backup that waits for its end. With an `error`, its target fails each request. */
+static void start_backup(int error)
+{
+    char target[512];
+    (void)snprintf(target, sizeof(target),
+                   "{\"driver\":\"blkdebug\",\"node-name\":\"b\",\"image\":{\"driver\":\"null-co\","
+                   "\"size\":1048576},\"inject-error\":[{\"event\":\"none\","
+                   "\"errno\":%d}]}",
+                   error);
+    start_qemu();
+    cr_assert_eq(
+        execute(
+            "blockdev-add",
+            "{\"driver\":\"null-co\",\"node-name\":\"a\",\"size\":1048576,\"read-zeroes\":true}", 0,
+            0),
+        PPN_OK);
+    cr_assert_eq(execute("blockdev-add", target, 0, 0), PPN_OK);
+    cr_assert_eq(execute("blockdev-backup",
+                         "{\"job-id\":\"m\",\"device\":\"a\",\"target\":\"b\",\"sync\":\"full\","
+                         "\"on-target-error\":\"stop\",\"auto-finalize\":false,"
+                         "\"auto-dismiss\":false}",
+                         0, 0),
+                 PPN_OK);
+}
+
+Test(qemu, a_job_that_waits_for_its_end_is_finalized)
+{
+    start_backup(0);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_OK);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_ERROR_NOT_FOUND);
+}
+
+Test(qemu, a_job_that_an_error_has_stopped_is_aborted)
+{
+    start_backup(ENOSPC);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_ERROR_NO_SPACE);
+    cr_expect_eq(await_job(VM_QMP_JOB_CONCLUDED), PPN_ERROR_NOT_FOUND);
+}
+
 static void create(const char *options)
 {
     const char *const argv[] = {"qemu-img", "create", "-u",   "-f", "qcow2",
