@@ -136,6 +136,17 @@ static bool has_all_of(const struct node_shared_sync *sync, struct ppn_slice the
     return true;
 }
 
+/* An untrusted member lists records that a trusted one never accepts from it: those without their
+ * private value, and those whose signer has been revoked. It has therefore given all that it can once
+ * it answers without having sent a record that was accepted. */
+static bool has_nothing_to_give(const struct node_shared_sync *sync, const struct ppn_node_id *from,
+                                const struct wire_shared_summary *summary)
+{
+    const struct node_pool *pool = sync->pool;
+    return summary->answer && node_shared_trusted(pool, &pool->identity.id) &&
+           !node_shared_trusted(pool, from) && ppn_node_id_is_zero(&sync->last_sender);
+}
+
 static enum ppn_error on_summary(struct node_shared_sync *sync, const struct ppn_node_id *from,
                                  struct ppn_slice bytes)
 {
@@ -147,7 +158,8 @@ static enum ppn_error on_summary(struct node_shared_sync *sync, const struct ppn
     send_newer_records(sync, from, &summary);
     if (!summary.answer)
         send_summary(sync, from, &summary);
-    if (has_all_of(sync, summary.marks) && has_all_of(sync, summary.more))
+    if ((has_all_of(sync, summary.marks) && has_all_of(sync, summary.more)) ||
+        has_nothing_to_give(sync, from, &summary))
         node_shared_caught_up_with(sync->shared, from);
     return PPN_OK;
 }
