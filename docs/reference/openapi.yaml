@@ -3620,7 +3620,7 @@ paths:
       operationId: admin_key
       x-from: local
       summary: Creates an admin key on this node, unless it already has one
-      description: The key has no authority until it is added to the admission log. Refused on a node that is rented or does not have the `operate` permission.
+      description: The key has no authority until it is added to the admission log. Refused on a member that is rented or does not have the `operate` permission. A node that is waiting to join is judged by the permissions that it had before, if any.
       responses:
         "200":
           description: The key
@@ -3632,6 +3632,7 @@ paths:
                 properties:
                   schema: { type: integer }
                   key: { type: string, description: The public key in hex }
+                  wg_key: { type: string, description: "This node's public WireGuard key in hex, which an admission of the node must name" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/log/latest:
     post:

@@ -111,7 +111,8 @@ int cli_main(int argc, char **argv)
         return CLI_FAILED;
     }
     host_os_detect(cli.socket);
-    code = cli_tunnel_open(&cli);
+    /* Without --key, ppn recover opens the tunnel itself, with the recovery key. */
+    code = cli.command == &cli_recover && cli.node_key == NULL ? CLI_OK : cli_tunnel_open(&cli);
     if (code != CLI_OK)
         return code;
     code = cli_execute(&cli, cli.command, argc, argv);

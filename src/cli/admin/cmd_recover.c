@@ -5,11 +5,14 @@
 #include "admission/admin/admin_key.h"
 #include "admission/paper.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/recover_join.h"
 #include "cli/common/cli_advice.h"
+#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
 #include "cli/sign/cli_phrase.h"
+#include "cli/sign/cli_tunnel.h"
 
 /* Recovery after a root key was lost or stolen. The recovery keys are kept offline, and the genesis
  * holds their hashes. They name new root keys. The old root keys become void, and so do their
@@ -21,6 +24,7 @@ struct recovering {
     struct admission_key next[ADMISSION_RECOVERY_MAX];
     uint32_t next_count;
     bool here;
+    struct recover_join join; /* only for --here with --node and without --key */
 };
 
 static int compare_keys(const void *a, const void *b)
@@ -99,27 +103,29 @@ static enum ppn_error ask_paper(struct admission_keypair *pair, struct ppn_failu
 }
 
 /* The provider of a rented machine could read a key that is typed or stored there. Asking such a
- * machine from elsewhere is safe, because it sees only a signature. */
+ * machine from elsewhere is safe, because it sees only a signature. With --node, this computer need
+ * not run a daemon. */
 static int refuse_rented(struct cli *cli)
 {
     bool rented;
     if (strcmp(cli->socket, cli->own_socket) != 0)
+        return CLI_OK;
+    json_auto_t *status = cli_fetch(cli, "/v1/status");
+    if (status == NULL && cli->node != NULL)
         return CLI_OK;
     int code = cli_on_rented(cli, &rented);
     if (code != CLI_OK || !rented)
         return code;
     (void)fprintf(stderr,
                   "ppn %s: this machine is rented, so its provider could read the recovery key and "
-                  "take control of the pool. Run the command on one of your own machines: either "
-                  "on a member, or with ppn --node HOST --key FILE. If no admin key is left, run "
-                  "ssh -NL /tmp/ppn.sock:%s root@HOST and use ppn --socket /tmp/ppn.sock\n",
-                  cli->command->name, cli->socket);
+                  "take control of the pool. Run the command on one of your own machines. If none "
+                  "of them is a member, see \"Only a rented machine is left\" in the manual\n",
+                  cli->command->name);
     return CLI_REFUSED;
 }
 
-/* Opens the recovery keys; call cli_admin_open_log first. They are not admin keys, and the log
- * knows only their hashes. For the name "paper", the person types the words. Refused on a rented
- * machine. */
+/* Opens the recovery keys. They are not admin keys, and the log knows only their hashes. For the
+ * name "paper", the person types the words. Refused on a rented machine. */
 static int open_drawer(struct cli *cli, const struct cli_keys *keys, struct cli_admin *admin)
 {
     struct ppn_failure why = {0};
@@ -143,9 +149,9 @@ static int open_drawer(struct cli *cli, const struct cli_keys *keys, struct cli_
 }
 
 /* Makes the node's own admin key a root key. The owner's devices can use no other. */
-static int add_own_key(struct cli *cli, const struct admission *log,
-                       struct admission_recover *recover)
+static int add_own_key(struct cli *cli, const struct admission *log, struct recovering *asked)
 {
+    struct admission_recover *recover = &asked->recover;
     if (recover->root_count == ADMISSION_ROOTS_MAX)
         return cli_usage(cli, "at most %d keys", ADMISSION_ROOTS_MAX);
     int code = CLI_OK;
@@ -153,7 +159,9 @@ static int add_own_key(struct cli *cli, const struct admission *log,
     json_t *answer = cli_call(cli, API_POST, "/v1/admin-key", json_object(), NULL, &code);
     if (answer == NULL)
         return code;
-    bool parsed = cli_parse_key(cli_text(answer, "key"), key);
+    bool parsed = cli_parse_key(cli_text(answer, "key"), key) &&
+                  (!asked->join.waits ||
+                   cli_parse_hex(cli_text(answer, "wg_key"), asked->join.admit.wg_key));
     json_decref(answer);
     const struct admission_admin *known = admission_admin_by_key(log, key);
     if (parsed && (known == NULL || known->live))
@@ -213,26 +221,59 @@ static void keep_paper(struct cli *cli)
                    "their key, and earlier backups still need the old phrase.");
 }
 
+/* Opens the log of the node that `cli` is connected to, and then the recovery keys. */
+static int open_directly(struct cli *cli, struct cli_admin *admin)
+{
+    json_auto_t *status = cli_fetch(cli, "/v1/status");
+    if (cli_in_phase(status, "waiting"))
+        return cli_fail(cli, PPN_ERROR_CONFLICT, CLI_NO_ADVICE,
+                        "this machine is not a member yet. If all your own machines are lost, name "
+                        "the server that is left: sudo ppn --node HOST recover --here");
+    int code = cli_admin_open_log(cli, admin);
+    return code == CLI_OK ? open_drawer(cli, &given.drawer, admin) : code;
+}
+
+/* Opens the recovery keys, connects `remote` to the node of --node with the first of them, and
+ * opens that node's log. */
+static int open_remotely(struct cli *cli, struct cli *remote, struct cli_admin *admin)
+{
+    struct cli_admin fetched = {};
+    /* The node would end the connection as soon as it had the entry. */
+    if (given.next_count > 0)
+        return cli_usage(cli, "--node without --key cannot replace the recovery key; use --next "
+                              "afterwards, on a member or with the new root key as --key");
+    int code = given.here ? recover_join_prepare(cli, &given.join) : CLI_OK;
+    if (code == CLI_OK)
+        code = open_drawer(cli, &given.drawer, admin);
+    if (code == CLI_OK)
+        code = cli_tunnel_open_recovery(remote, &admin->pairs[0], &given.join.network);
+    if (code == CLI_OK)
+        code = cli_admin_open_log(remote, &fetched);
+    admin->log = fetched.log;
+    return code == CLI_OK && given.here ? recover_join_check(cli, &given.join, admin->log) : code;
+}
+
 static int cmd_recover(struct cli *cli)
 {
-    struct cli_admin admin;
+    struct cli_admin admin = {};
+    struct cli remote = *cli;
+    remote.api = NULL;
+    struct cli *pool = cli->node != NULL && cli->tunnel == NULL ? &remote : cli;
     if (given.recover.root_count == 0 && !given.here)
         return cli_usage(cli, "specify the new root key: --here creates it on this machine, and "
                               "ppn key new FILE prints one for --root");
     bool replaces_paper = given.next_count > 0;
     if (given.drawer.count == 0)
         given.drawer = (struct cli_keys){.count = 1, .paths = {"paper"}};
-    int code = cli_admin_open_log(cli, &admin);
-    if (code == CLI_OK)
-        code = open_drawer(cli, &given.drawer, &admin);
+    int code = pool == cli ? open_directly(cli, &admin) : open_remotely(cli, pool, &admin);
     if (code == CLI_OK && given.here)
-        code = add_own_key(cli, admin.log, &given.recover);
+        code = add_own_key(cli, admin.log, &given);
     if (code == CLI_OK) {
         fill(&given, &admin);
         struct admission_entry entry = {.kind = ADMISSION_RECOVER, .as.recover = given.recover};
-        json_t *ports = cli_ports_before(cli);
-        code = cli_admin_sign(cli, &admin, &entry);
-        cli_ports_name(cli, ports);
+        json_t *ports = cli_ports_before(pool);
+        code = cli_admin_sign(pool, &admin, &entry);
+        cli_ports_name(pool, ports);
     }
     if (code == CLI_OK && !cli->json)
         cli_advise(cli, stdout, PPN_NEXT(LIST_ADMINS),
@@ -242,11 +283,17 @@ static int cmd_recover(struct cli *cli)
                    given.recover.root_count == 1 ? "is" : "are");
     if (code == CLI_OK)
         cli_name_open_invites(&admin);
+    if (code == CLI_OK && given.join.waits)
+        code = recover_join_admit(cli, pool, &given.join);
     if (code == CLI_OK)
-        share_next(cli, &given);
+        share_next(given.here ? cli : pool, &given);
     if (code == CLI_OK && replaces_paper)
         keep_paper(cli);
     cli_admin_close(&admin);
+    if (pool != cli) {
+        api_client_close(pool->api);
+        cli_tunnel_close(pool->tunnel);
+    }
     return cli_finish(code);
 }
 

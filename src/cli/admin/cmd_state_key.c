@@ -162,7 +162,8 @@ static enum reply ask_at(const struct state_key_file *file, struct ppn_slice byt
     struct state_key_box box;
     os_address_text(file->endpoints[index].address, host);
     (void)snprintf(port, sizeof(port), "%u", file->endpoints[index].port);
-    const struct cli_tunnel_target target = {host, port, pair, file->wrapped.network};
+    const struct cli_tunnel_target target = {
+        .host = host, .port = port, .pair = pair, .network = file->wrapped.network};
     const struct wire_join_message question = {.kind = WIRE_JOIN_STATE_KEY, .data = bytes};
     struct cli_tunnel_answer answer = {.data = ppn_writer(&box, sizeof(box))};
     cli_tunnel_ask(&target, &question, &answer);

@@ -77,7 +77,9 @@ static void print_steps(FILE *out, const json_t *status, struct ppn_slice file)
                       "If it shows the same words:  sudo ppn admit %s\n"
                       "For a rented machine, add --rented.\n"
                       "If the admin key is in a file, run both with \"ppn --node %s --key FILE\", "
-                      "on any machine\n",
+                      "on any machine\n"
+                      "If all your own machines are lost, see \"Only a rented machine is left\" in "
+                      "/usr/share/doc/ppn/manual/recovery.md\n",
                       cli_text(status, "name"), seed[0] != '\0' ? seed : "HOST");
     else if (cli_in_phase(status, "joining"))
         (void)fprintf(

@@ -139,7 +139,7 @@ static int open_key(struct cli *cli, struct cli_admin *admin, const char *path)
         return CLI_OK;
     }
     enum ppn_error error = PPN_OK;
-    if (cli->tunnel != NULL && strcmp(path, cli->node_key) == 0)
+    if (cli->node_key != NULL && strcmp(path, cli->node_key) == 0)
         *pair = *cli_tunnel_pair(cli->tunnel); /* the passphrase was asked for already */
     else
         error = admin_key_read(path, cli_ask_passphrase, NULL, pair, &why);

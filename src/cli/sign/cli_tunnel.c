@@ -136,14 +136,11 @@ static bool start_pump(struct cli_tunnel *tunnel)
     return tunnel->pump > 0;
 }
 
-int cli_tunnel_open(struct cli *cli)
+/* Without `recovery`, the key is that of --key. */
+static int open_tunnel(struct cli *cli, const struct admission_keypair *recovery,
+                       struct ppn_hash network)
 {
     struct ppn_failure why = {0};
-    if (cli->node == NULL && cli->node_key == NULL)
-        return CLI_OK;
-    if (cli->node == NULL || cli->node_key == NULL)
-        return cli_usage(
-            cli, "--node HOST[:PORT] and --key FILE must be given together, before the command");
     if (ppn_host_check(cli->node, &why) != PPN_OK)
         return cli_usage(cli, "--node: %s", why.text);
     struct cli_tunnel *tunnel = calloc(1, sizeof(*tunnel));
@@ -156,12 +153,16 @@ int cli_tunnel_open(struct cli *cli)
         cli_tunnel_close(tunnel);
         return cli_usage(cli, "--node %s: HOST, HOST:PORT or [ADDRESS]:PORT", cli->node);
     }
-    enum ppn_error error =
-        admin_key_read(cli->node_key, cli_ask_passphrase, NULL, &tunnel->pair, &why);
+    enum ppn_error error = PPN_OK;
+    if (recovery != NULL)
+        tunnel->pair = *recovery;
+    else
+        error = admin_key_read(cli->node_key, cli_ask_passphrase, NULL, &tunnel->pair, &why);
     tunnel->target = (struct cli_tunnel_target){.host = tunnel->host,
                                                 .port = tunnel->port,
                                                 .pair = &tunnel->pair,
-                                                .network = pinned(cli->node_key)};
+                                                .network = network,
+                                                .recovers = recovery != NULL};
     if (error == PPN_OK && !start_pump(tunnel))
         error = ppn_fail(&why, PPN_ERROR_IO, "cannot create a private socket in /tmp: %s",
                          strerror(errno));
@@ -172,6 +173,22 @@ int cli_tunnel_open(struct cli *cli)
     cli->tunnel = tunnel;
     cli->socket = tunnel->socket;
     return CLI_OK;
+}
+
+int cli_tunnel_open(struct cli *cli)
+{
+    if (cli->node == NULL && cli->node_key == NULL)
+        return CLI_OK;
+    if (cli->node == NULL || cli->node_key == NULL)
+        return cli_usage(
+            cli, "--node HOST[:PORT] and --key FILE must be given together, before the command");
+    return open_tunnel(cli, NULL, pinned(cli->node_key));
+}
+
+int cli_tunnel_open_recovery(struct cli *cli, const struct admission_keypair *pair,
+                             const struct ppn_hash *network)
+{
+    return open_tunnel(cli, pair, *network);
 }
 
 void cli_tunnel_close(struct cli_tunnel *tunnel)

@@ -15,6 +15,10 @@ struct cli_tunnel;
 /* Does nothing without --node. Reads the key (and asks for its passphrase), sets cli->socket and
  * cli->tunnel; an exit code. */
 int cli_tunnel_open(struct cli *cli);
+/* For `ppn --node HOST recover`, the only command that needs no --key: authenticates with a recovery
+ * key. The node receives only its public half and a signature. `network` is zero for any pool. */
+int cli_tunnel_open_recovery(struct cli *cli, const struct admission_keypair *pair,
+                             const struct ppn_hash *network);
 void cli_tunnel_close(struct cli_tunnel *tunnel);
 
 /* The key pair of --key; borrowed. */
@@ -30,6 +34,7 @@ struct cli_tunnel_target {
     const char *host, *port;
     const struct admission_keypair *pair;
     struct ppn_hash network; /* zero: any network */
+    bool recovers;           /* `pair` is a recovery key */
 };
 
 /* The node that answered; the parent process reads this. */

@@ -111,7 +111,7 @@ static bool start_channel(struct far *far)
     return true;
 }
 
-static const char *channel_text(enum ppn_error error)
+static const char *channel_text(const struct far *far, enum ppn_error error)
 {
     switch ((int)error) {
     case PPN_ERROR_BUSY:
@@ -119,7 +119,9 @@ static const char *channel_text(enum ppn_error error)
     case PPN_ERROR_VERSION:
         return "it uses another version of the protocol";
     case PPN_ERROR_CONFLICT:
-        return "the node is in a different pool from the one that this key last signed for";
+        return far->target->recovers
+                   ? "the node is in a different pool from the one that this machine joins"
+                   : "the node is in a different pool from the one that this key last signed for";
     case PPN_ERROR_SIGNATURE:
         return "the node cannot prove that it holds its key";
     default:
@@ -148,6 +150,11 @@ static void take_message(struct far *far, struct ppn_slice bytes)
         take_answer(far, &message);
     } else if (message.kind == WIRE_JOIN_STATUS && message.status.state == WIRE_JOIN_ADMITTED) {
         far->admitted = true;
+    } else if (message.kind == WIRE_JOIN_STATUS && far->target->recovers &&
+               message.status.error == PPN_ERROR_UNAUTHORIZED) {
+        fail(far, PPN_ERROR_UNAUTHORIZED,
+             "this is not a recovery key of the pool, or that machine runs PPN 0.6.0 or older. If "
+             "you have several recovery phrases, try the one that the pool was created with");
     } else if (message.kind == WIRE_JOIN_STATUS) {
         (void)snprintf(reason, sizeof(reason), "%.*s", (int)message.status.reason.size,
                        (const char *)message.status.reason.data);
@@ -171,7 +178,7 @@ static void take_bytes(struct far *far, struct ppn_slice bytes)
         if (out.size > 0 && !send_all(far->fd, ppn_written(&out)))
             error = PPN_ERROR_CLOSED;
         if (error != PPN_OK) {
-            fail(far, error, channel_text(error));
+            fail(far, error, channel_text(far, error));
             return;
         }
         if (event.kind == WIRE_CHANNEL_READY) {

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: ISC
 
 /* POST /v1/admin-key: creates this node's admin key if it has none, and returns the public key. The
- * key has no power until the log names it, as after `ppn recover --here`. */
+ * key has no power until the log names it, as after `ppn recover --here`. That command also admits a
+ * machine that is waiting to join, for which it needs the WireGuard key in the answer. */
 
 #include <string.h>
 
+#include "admission/admission.h"
+#include "base/json.h"
+#include "base/rights.h"
 #include "node/api/action.h"
 #include "node/pool/shared_settings.h"
 #include "os/os_worker.h"
@@ -22,7 +26,9 @@ static void reply(struct api_request *request, const struct node_identity *ident
 {
     char key[PPN_HEX_MAX];
     ppn_hex(identity->admin_id.bytes, sizeof(identity->admin_id.bytes), key);
-    api_reply_json(request, json_pack("{ss}", "key", key));
+    api_reply_json(request,
+                   json_pack("{ss so}", "key", key, "wg_key",
+                             ppn_json_hex(identity->wg_public, sizeof(identity->wg_public))));
 }
 
 static void write_key(void *context)
@@ -58,10 +64,20 @@ static void on_written(void *context, bool cancelled)
     job->pool = NULL;
 }
 
+/* A machine that is not a member is judged by the permissions that it had, if it had any. */
+static bool may_store_key(const struct node_pool *pool)
+{
+    if (pool->phase != NODE_JOINING && pool->phase != NODE_DENIED)
+        return node_shared_trusted(pool, &pool->identity.id);
+
+    uint32_t rights = admission_rights_before(pool->log, &pool->identity.id);
+    return (rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) == PPN_RIGHT_OPERATE;
+}
+
 static void make(const struct node_call *call)
 {
     struct node_pool *pool = call->flows->pool;
-    if (!node_shared_trusted(pool, &pool->identity.id)) {
+    if (!may_store_key(pool)) {
         api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
                         "%s is rented or does not have the `operate` permission, so it must not "
                         "store an admin key; use one of your own machines",

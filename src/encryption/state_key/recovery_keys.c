@@ -4,29 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admission.h"
+#include "admission/recovery.h"
 #include "base/json.h"
 #include "encryption/state_key/wrap/wrap.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
-
-static uint32_t read_hashes(const struct admission *log,
-                            struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX])
-{
-    struct admission_entry entry;
-    struct ppn_hash ruling = admission_roots_by(log);
-    uint32_t index;
-    if (!admission_record_find(log, &ruling, &index))
-        return 0;
-    admission_record_entry(log, index, &entry);
-    bool recovered = entry.kind == ADMISSION_RECOVER;
-    /* A key that cannot recover the pool on its own must not open a disk on its own either. */
-    if ((recovered ? entry.as.recover.recovery_needed : entry.as.genesis.recovery_needed) != 1)
-        return 0;
-    memcpy(hashes, recovered ? entry.as.recover.recovery : entry.as.genesis.recovery,
-           ADMISSION_RECOVERY_MAX * sizeof(*hashes));
-    return recovered ? entry.as.recover.recovery_count : entry.as.genesis.recovery_count;
-}
 
 static void name_setting(const struct ppn_hash *hash, char name[static NODE_SHARED_NAME_MAX + 1])
 {
@@ -65,7 +47,7 @@ uint32_t recovery_keys_read(const struct node_flows *flows,
                             struct admission_key keys[static ADMISSION_RECOVERY_MAX])
 {
     struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];
-    uint32_t count = read_hashes(flows->pool->log, hashes), known = 0;
+    uint32_t count = admission_recovery_hashes(flows->pool->log, hashes), known = 0;
     for (uint32_t i = 0; i < count; i++)
         known += read_setting(flows, &hashes[i], &keys[known]) ||
                  read_option(&flows->pool->options, &hashes[i], &keys[known]);
@@ -75,14 +57,14 @@ uint32_t recovery_keys_read(const struct node_flows *flows,
 uint32_t recovery_keys_hashes(const struct node_flows *flows,
                               struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX])
 {
-    return read_hashes(flows->pool->log, hashes);
+    return admission_recovery_hashes(flows->pool->log, hashes);
 }
 
 bool recovery_key_is_missing(const struct node_flows *flows, const struct admission_key *key)
 {
     struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];
     struct admission_key shared;
-    uint32_t count = read_hashes(flows->pool->log, hashes);
+    uint32_t count = admission_recovery_hashes(flows->pool->log, hashes);
     for (uint32_t i = 0; i < count; i++) {
         if (has_hash(key, &hashes[i]))
             return !read_setting(flows, &hashes[i], &shared);

@@ -8,6 +8,7 @@
 
 #include "admission/join_limits.h"
 #include "admission/newcomer.h"
+#include "admission/recovery.h"
 #include "admission/request.h"
 #include "base/assert.h"
 #include "base/log.h"
@@ -247,6 +248,15 @@ static enum admission_membership membership_of(const struct session *session)
     return admission_membership(session->server->pool->log, &session->peer);
 }
 
+/* A recovery key counts as an admin here, because it can name new root keys in any case. A rented
+ * server without SSH has no other way to receive that entry. */
+static bool is_admin(const struct session *session)
+{
+    struct admission_key key = admission_node_key(&session->peer);
+    return node_log_admin(session->server->log, &session->peer) ||
+           admission_is_recovery_key(session->server->pool->log, &key);
+}
+
 static void on_redeemed(void *context, const struct ppn_failure *failure)
 {
     struct redemption *redemption = context;
@@ -389,8 +399,7 @@ static bool take_message(struct session *session, struct ppn_slice bytes)
 {
     struct wire_join_message message;
     struct node_join_server *server = session->server;
-    struct join_event event = {.kind = JOIN_EVENT_MESSAGE,
-                               .admin = node_log_admin(session->server->log, &session->peer)};
+    struct join_event event = {.kind = JOIN_EVENT_MESSAGE, .admin = is_admin(session)};
     uint64_t id = session->id;
     handle_event(session, &event);
     if (find(server, id) == NULL)
@@ -577,7 +586,7 @@ void node_join_server_members(struct node_join_server *server)
             continue;
         struct join_event event = {.kind = JOIN_EVENT_MEMBERSHIP,
                                    .membership = membership_of(session),
-                                   .admin = node_log_admin(session->server->log, &session->peer)};
+                                   .admin = is_admin(session)};
         handle_event(session, &event);
     }
 }

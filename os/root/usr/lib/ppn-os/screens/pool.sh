@@ -25,6 +25,7 @@ open_page() {
         has_pool || offer f "Create ${setting[found]:-a new pool}" found_pool
         offer j "Join a pool" join_pool
         has_pool || offer r "Restore a lost pool" restore_pool
+        offer p "Join with the recovery phrase" join_with_phrase
     else
         refresh_s=5
     fi
@@ -203,7 +204,7 @@ use_phrase() {
         'a  Give this machine the admin key, if the machine that had it is lost' \
         'd  Unlock a phone or PC that is limited to viewing' 'v  Give the VPN a new key, after a theft' \
         's  Seal this machine' 'r  Create a new recovery phrase' 'l  Open the locked disk of another machine' \
-        'b  Restore everything from a backup'
+        'b  Restore everything from a backup' 'f  Fail over from your other machines, if all of them are lost'
     printf '\n\n'
     ask "Which one? Enter: back." -n 1 || return
     echo
@@ -217,6 +218,7 @@ use_phrase() {
     r) new_phrase ;;
     l) is_owner && unlock_other_disk ;;
     b) restore_backups ;;
+    f) is_owner && fail_over_lost ;;
     *) return ;;
     esac
     pause

@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# Recovering a pool of which only rented machines are left. The owner has no working device then, so no web UI either.
+# shellcheck disable=SC2154 # common.sh sets $data, and `ask` sets $answer
+
+join_with_phrase() {
+    local seed name
+    title "Join with the recovery phrase"
+    paragraph "Use this if all your own machines are lost, and a rented server is left. This machine joins the pool, and" \
+        "its new admin key replaces the old ones. Never enter the phrase on a rented machine. Ctrl-C goes back."
+    echo
+    is_owner_if_sealed || { pause && return; }
+    ask "Address of the server:" && [ -n "$answer" ] && seed=$answer && ask_name || return
+    run_setup "seed=$seed" </dev/null >/dev/null && ppn "--node=$seed" recover --here || { pause && return; }
+    fail_over_lost
+    paragraph "To repeat the failover, press p and then f. To add the owner's phone or PC, press d."
+    pause
+}
+
+other_machines() { # CONDITION on .rented and .down: prints their names
+    ppn nodes --json | jq -r '.nodes[] | select(.self | not)
+        | {name, rented: (.rights | test("rented")), down: (.state == "dead" or .state == "left")}'" | select($1).name"
+}
+
+# The lost machines are revoked before the pool's key is entered, so that no other machine can receive that key. --force
+# is needed because a rented machine cannot confirm that this machine has the latest admission log.
+fail_over_lost() {
+    local lost servers node failed='' end=$((SECONDS + 90)) pending=$data/lost-machines
+    # A machine that has just joined or started counts the others as alive until they have failed to answer.
+    paragraph "Looking for your other machines. This takes up to two minutes."
+    while [ -n "$(other_machines '(.rented | not) and (.down | not)')" ] && ((SECONDS < end)); do sleep 2 || return; done
+    mapfile -t lost < <(other_machines '(.rented | not) and .down')
+    mapfile -t servers < <(other_machines '.rented and (.down | not)')
+    if ((${#lost[@]} > 0)); then
+        paragraph "These machines do not answer: ${lost[*]}. If all of them are permanently lost, they are removed from" \
+            "the pool, and their VMs start from their replicas. If one is only switched off, switch it on instead."
+        echo
+        ask 'Type the word "lost" to continue:' && [ "${answer,,}" = lost ] || return
+        # A revoked machine is no longer listed, so an interrupted run needs this file to find it again.
+        printf '%s\n' "${lost[@]}" >>"$pending" && sync -f "$pending" || return
+    fi
+    for node in "${lost[@]}"; do ppn revoke --force --yes --vms keep -- "$node" || return; done
+
+    paragraph "Enter the recovery phrase to unlock your encrypted VMs and backups."
+    ppn unlock --recovery-phrase || return
+    if ppn encryption --json | jq -e .on >/dev/null; then
+        for node in "${servers[@]}"; do ppn unlock -- "$node"; done
+    fi
+    mapfile -t lost < <(sort -u "$pending" 2>/dev/null)
+    for node in "${lost[@]}"; do ppn takeover --yes -- "$node" || failed=1; done
+    [ -n "$failed" ] || rm -f "$pending"
+}
