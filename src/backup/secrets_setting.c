@@ -5,17 +5,14 @@
 
 #include <sodium.h>
 
+#include "backup/json_box.h"
 #include "backup/secrets.h"
 #include "backup/secrets_state.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "vm/host/vm_keys.h"
 
-enum {
-    ENCRYPTED_VERSION = 3, /* 1 and 2 are clear (restic_repository.h) */
-    NONCE = crypto_secretbox_NONCEBYTES,
-    OVERHEAD = NONCE + crypto_secretbox_MACBYTES
-};
+enum { ENCRYPTED_VERSION = 3 }; /* 1 and 2 are clear (restic_repository.h) */
 
 const char *const secrets_fields[] = {"password", "s3_secret", "smb_password", "ssh_key", NULL};
 
@@ -40,34 +37,13 @@ bool secrets_lock_of(const json_t *value, struct ppn_vm_lock *lock)
            ppn_unhex(ppn_json_text(value, "lock"), (uint8_t *)lock, sizeof(*lock)) == PPN_OK;
 }
 
-static json_t *encrypt_json(const json_t *clear, const struct vm_key *key)
-{
-    size_t size = json_dumpb(clear, NULL, 0, JSON_COMPACT);
-    uint8_t *box = malloc(OVERHEAD + size);
-    if (box == NULL)
-        return NULL;
-
-    randombytes_buf(box, NONCE);
-    (void)json_dumpb(clear, (char *)box + OVERHEAD, size, JSON_COMPACT);
-    (void)crypto_secretbox_easy(box + NONCE, box + OVERHEAD, size, box, key->bytes);
-    json_t *text = ppn_json_hex(box, OVERHEAD + size);
-    free(box);
-    return text;
-}
-
-static json_t *decrypt_json(const char *text, const struct vm_key *key)
+static json_t *decrypt_hex(const char *text, const struct vm_key *key)
 {
     size_t size = strlen(text) / 2;
-    uint8_t *box = size > OVERHEAD ? malloc(size) : NULL;
-    if (box == NULL)
-        return NULL;
-
-    bool opened =
-        ppn_unhex(text, box, size) == PPN_OK &&
-        crypto_secretbox_open_easy(box + OVERHEAD, box + NONCE, size - NONCE, box, key->bytes) == 0;
-    json_t *clear =
-        opened ? json_loadb((const char *)box + OVERHEAD, size - OVERHEAD, 0, NULL) : NULL;
-    sodium_memzero(box, size);
+    uint8_t *box = malloc(size + 1);
+    json_t *clear = box != NULL && ppn_unhex(text, box, size) == PPN_OK
+                        ? json_box_decrypt(box, size, key->bytes)
+                        : NULL;
     free(box);
     return clear;
 }
@@ -84,9 +60,10 @@ json_t *secrets_encrypt(const json_t *clear, const struct ppn_vm_lock *lock,
     if (json_object_get(clear, "ssh_key") != NULL)
         (void)ppn_json_put(value, "ssh_key_id", json_string(id));
 
-    bool complete = ppn_json_put(value, "version", json_integer(ENCRYPTED_VERSION)) &&
-                    ppn_json_put(value, "lock", ppn_json_hex(lock, sizeof(*lock))) &&
-                    ppn_json_put(value, "encrypted", encrypt_json(clear, key));
+    bool complete =
+        ppn_json_put(value, "version", json_integer(ENCRYPTED_VERSION)) &&
+        ppn_json_put(value, "lock", ppn_json_hex(lock, sizeof(*lock))) &&
+        ppn_json_put(value, "encrypted", json_box_encrypt(clear, key->bytes, ppn_json_hex));
     return complete ? json_incref(value) : NULL;
 }
 
@@ -99,7 +76,7 @@ json_t *secrets_decrypt(const struct node_secrets *secrets, const json_t *value)
     if (!vm_keys_have(secrets->backups->flows->host, &lock, &key))
         return json_deep_copy(json_object_get(secrets->entered, ppn_json_text(value, "encrypted")));
 
-    json_t *clear = decrypt_json(ppn_json_text(value, "encrypted"), &key);
+    json_t *clear = decrypt_hex(ppn_json_text(value, "encrypted"), &key);
     sodium_memzero(&key, sizeof(key));
     return clear;
 }

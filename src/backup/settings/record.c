@@ -4,26 +4,22 @@
 #include <inttypes.h>
 #include <sodium.h>
 
+#include "backup/json_box.h"
 #include "base/json.h"
 #include "node/pool/guest_range.h"
 
 #define DOMAIN "ppn-pool-settings-1"
 
-enum {
-    VERSION = 1,
-    BASE64 = sodium_base64_VARIANT_ORIGINAL,
-    NONCE_SIZE = crypto_secretbox_NONCEBYTES,
-    BOX_OVERHEAD = NONCE_SIZE + crypto_secretbox_MACBYTES
-};
+enum { VERSION = 1, BASE64 = sodium_base64_VARIANT_ORIGINAL };
 
-static json_t *encode(struct ppn_slice bytes)
+static json_t *encode(const void *bytes, size_t size)
 {
-    size_t size = sodium_base64_encoded_len(bytes.size, BASE64);
-    char *text = malloc(size);
+    size_t capacity = sodium_base64_encoded_len(size, BASE64);
+    char *text = malloc(capacity);
     if (text == NULL)
         return NULL;
 
-    json_t *string = json_string(sodium_bin2base64(text, size, bytes.data, bytes.size, BASE64));
+    json_t *string = json_string(sodium_bin2base64(text, capacity, bytes, size, BASE64));
     free(text);
     return string;
 }
@@ -120,9 +116,11 @@ json_t *settings_record_sign(const struct admission *log, const json_t *settings
 {
     uint8_t signer[crypto_sign_PUBLICKEYBYTES], signature[crypto_sign_BYTES];
     json_auto_t *entries = json_array();
-    for (uint32_t i = 0; i < admission_entry_count(log); i++)
-        if (json_array_append_new(entries, encode(admission_record_at(log, i).envelope)) != 0)
+    for (uint32_t i = 0; i < admission_entry_count(log); i++) {
+        struct ppn_slice envelope = admission_record_at(log, i).envelope;
+        if (json_array_append_new(entries, encode(envelope.data, envelope.size)) != 0)
             return NULL;
+    }
 
     char *body = json_dumps(settings, JSON_COMPACT);
     (void)crypto_sign_ed25519_sk_to_pk(signer, secret_key);
@@ -208,34 +206,15 @@ json_t *settings_record_verify(const json_t *record, const struct admission *log
 
 json_t *settings_encrypt(const json_t *secrets, const uint8_t key[static SETTINGS_KEY_SIZE])
 {
-    size_t size = json_dumpb(secrets, NULL, 0, JSON_COMPACT);
-    uint8_t *box = malloc(BOX_OVERHEAD + size);
-    if (box == NULL)
-        return NULL;
-
-    randombytes_buf(box, NONCE_SIZE);
-    (void)json_dumpb(secrets, (char *)box + BOX_OVERHEAD, size, JSON_COMPACT);
-    (void)crypto_secretbox_easy(box + NONCE_SIZE, box + BOX_OVERHEAD, size, box, key);
-
-    json_t *text = encode(ppn_slice(box, BOX_OVERHEAD + size));
-    free(box);
-    return text;
+    return json_box_encrypt(secrets, key, encode);
 }
 
 json_t *settings_decrypt(const char *text, const uint8_t key[static SETTINGS_KEY_SIZE])
 {
     size_t capacity = strlen(text) + 1, size = 0;
     uint8_t *box = malloc(capacity);
-    json_t *secrets = NULL;
-    if (box == NULL)
-        return NULL;
-
-    if (decode(text, box, capacity, &size) && size > BOX_OVERHEAD &&
-        crypto_secretbox_open_easy(box + BOX_OVERHEAD, box + NONCE_SIZE, size - NONCE_SIZE, box,
-                                   key) == 0)
-        secrets = json_loadb((const char *)box + BOX_OVERHEAD, size - BOX_OVERHEAD, 0, NULL);
-
-    sodium_memzero(box, capacity);
+    json_t *secrets =
+        box != NULL && decode(text, box, capacity, &size) ? json_box_decrypt(box, size, key) : NULL;
     free(box);
     return secrets;
 }

@@ -163,3 +163,12 @@ Test(record, secrets_need_their_key)
     cr_assert_null(settings_decrypt(json_string_value(box), other));
     cr_assert_null(settings_decrypt("AAAA", key));
 }
+
+Test(record, stored_secrets_keep_their_format)
+{
+    static const char stored[] =
+        "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXdZ+P10uB1d8ImtIjcnZ9ZR8yAGnxq/YfQ10UnvJqDr8=";
+    const uint8_t key[SETTINGS_KEY_SIZE] = {1};
+    json_auto_t *opened = settings_decrypt(stored, key);
+    cr_assert_str_eq(json_string_value(json_object_get(opened, "vpn")), "secret");
+}
