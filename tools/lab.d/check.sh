@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154 # tools/lab sets $lab
 
 # The signals are ILL, ABRT, BUS, FPE, SEGV and SYS. A daemon logs how its children ended, and the lab how the daemon did.
-readonly crash_pattern='event=assertion|ERROR: [A-Za-z]+Sanitizer|: runtime error: |ended by signal (4|6|7|8|11|31)\b'
+readonly crash_pattern='event=(assertion|setting-without-rules)|ERROR: [A-Za-z]+Sanitizer|: runtime error: |ended by signal (4|6|7|8|11|31)\b'
 readonly hang_s=${PPN_LAB_HANG_S:-40}
 
 # Prints each crash with the lines around it. Returns 1 if there was one.

@@ -393,6 +393,10 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
     const struct node_pool *pool = shared->pool;
     PPN_ASSERT(wire_shared_name_valid(name));
     PPN_ASSERT(value == NULL || json_is_object(value) || json_is_array(value));
+    /* The default rules are safe, so this bug is only logged. It fails every system test. */
+    if (shared->kinds != NULL && rules_of(shared, name) == shared_rules_of(NULL, name))
+        ppn_log(PPN_LOG_ERROR, "setting-without-rules", "name=%s", name);
+
     struct wire_shared record = next_record(shared, name, audience);
     size_t size = value != NULL ? json_dumpb(value, NULL, 0, JSON_COMPACT) : 0;
     if (!node_shared_trusted(pool, &pool->identity.id))
