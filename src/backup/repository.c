@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/credentials.h"
 #include "backup/flow.h"
 #include "backup/loss_record.h"
 #include "backup/phrase.h"
@@ -330,6 +331,7 @@ struct node_repository_change {
     char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
     unsigned spelling;                 /* the next variant of that password to try */
     uint32_t known;                    /* the cursor of the next known password to try */
+    uint64_t credentials_ms;           /* the date of its credentials (credentials.h) */
     /* the sealed passwords left to try; NULL until they are read */
     json_t *boxes;
     json_t *checked; /* the answer that has an S3 key's permissions, or NULL */
@@ -397,6 +399,24 @@ static enum ppn_error keep_in_memory(struct node_repository_change *change, enum
     return PPN_OK;
 }
 
+/* Another machine may have replaced the credentials while this one was trying the old ones. */
+static json_t *value_to_store(const struct node_repository_change *change, const char *name,
+                              struct ppn_failure *failure)
+{
+    const json_t *stored = node_shared_get(change->backups->shared, name);
+    if (change->ready && ppn_json_count(stored, NODE_CREDENTIALS_DATE) > change->credentials_ms) {
+        (void)ppn_fail(failure, PPN_ERROR_CONFLICT,
+                       "another machine has just replaced the keys of %s; try again",
+                       change->repo.location.text);
+        return NULL;
+    }
+
+    json_t *clear = restic_repository_json(&change->repo);
+    (void)ppn_json_put(clear, NODE_CREDENTIALS_DATE,
+                       json_integer((json_int_t)change->credentials_ms));
+    return node_secrets_protect(change->backups, &change->repo, change->was_clear, clear, failure);
+}
+
 static enum ppn_error store(struct node_repository_change *change, enum stage stage,
                             struct ppn_failure *failure)
 {
@@ -408,10 +428,8 @@ static enum ppn_error store(struct node_repository_change *change, enum stage st
         return node_view_store(change->backups, &change->repo, on_stored, change, failure);
     }
 
-    json_t *value = stage != FORGET
-                        ? node_secrets_protect(change->backups, &change->repo, change->was_clear,
-                                               restic_repository_json(&change->repo), failure)
-                        : NULL;
+    setting_name(change->repo.location.text, name);
+    json_t *value = stage != FORGET ? value_to_store(change, name, failure) : NULL;
     if (value == NULL && stage != FORGET)
         return failure->code;
     change->stage = stage;
@@ -419,7 +437,6 @@ static enum ppn_error store(struct node_repository_change *change, enum stage st
         node_protection_added(change->backups, &change->repo, change->checked);
     else if (stage == FORGET)
         node_protection_forget(change->backups, &change->repo);
-    setting_name(change->repo.location.text, name);
     enum ppn_error error = node_shared_set(change->backups->shared, name, value,
                                            NODE_SHARED_PRIVATE, on_stored, change, failure);
     json_decref(value);
@@ -745,6 +762,11 @@ enum ppn_error node_repository_add(struct node_backups *backups,
         memcpy(change->repo.password, known.password, sizeof(known.password));
     else
         generate_password(change->repo.password);
+
+    char name[NAME_TEXT];
+    setting_name(repo->location.text, name);
+    change->credentials_ms =
+        node_credentials_date(backups->shared, name, &change->repo, stored ? &known : NULL);
     if (begin_change(change))
         return PPN_OK;
     free_change(change);

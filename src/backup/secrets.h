@@ -17,7 +17,8 @@
  *   2. Such a replacement never undoes a change by the owner (node_shared_reencode).
  *   3. Every member can read the encrypted form before it is first written, also after a rollback.
  *   4. The recovery sheet and the escrow (escrow.h) do not depend on any of this.
- *   5. An encrypted setting never becomes clear again.
+ *   5. An encrypted setting becomes clear again only if newer credentials arrive from a machine that
+ *      had not seen it (credentials.h). Those are then encrypted in turn.
  *
  *   failure                           result
  *   the machine is locked             its jobs fail with UNREACHABLE; a server is left to the others

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/shared_kinds.h"
 
+#include "backup/credentials.h"
 #include "backup/schedule_setting.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"
@@ -46,6 +47,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"backup-deletion/",
      RULES(.title = "the request to delete the backups of", .title_key = "name")},
     {"backup-place/", RULES(.removal = SHARED_REMOVAL_LOSES, .prevailing = "encrypted",
+                            .credentials_date = NODE_CREDENTIALS_DATE,
                             .title = "the backup destination", .title_key = "location")},
     {"backup-verify-limit/", RULES(.title = "the limit for verifying a backup destination")},
     {"blocked-device/", RULES(.removal = SHARED_REMOVAL_LOSES, .title = "the block of a device")},

@@ -288,10 +288,19 @@ static json_t *merge_fields(struct merging *merging)
     return json_incref(value);
 }
 
+/* Returns 0 if the value has none. */
+static uint64_t date_of(const struct shared_rules *rules, const struct shared_version *version)
+{
+    return rules->credentials_date != NULL ? ppn_json_count(version->value, rules->credentials_date)
+                                           : 0;
+}
+
 /* Between two identities, only the change of the identity counts, so that an edit of another field
  * cannot bring back a key that was replaced. */
 static uint64_t revision_of(const struct shared_rules *rules, const struct shared_version *version)
 {
+    if (date_of(rules, version) != 0)
+        return date_of(rules, version);
     return shared_dots_newest(rules->identity != NULL && version->value != NULL
                                   ? shared_history_field(version->history, rules->identity)
                                   : last_of(version));
@@ -301,6 +310,9 @@ static uint64_t revision_of(const struct shared_rules *rules, const struct share
 static const struct shared_version *choose_version(const struct merging *merging)
 {
     const struct shared_version *higher = merging->higher, *lower = merging->lower;
+    uint64_t high = date_of(merging->rules, higher), low = date_of(merging->rules, lower);
+    if (high != 0 && low != 0 && high != low)
+        return low > high ? lower : higher;
     if (prevails(merging->rules, higher->value, lower->value))
         return higher;
     if (prevails(merging->rules, lower->value, higher->value))
@@ -308,7 +320,12 @@ static const struct shared_version *choose_version(const struct merging *merging
     if ((higher->value == NULL) != (lower->value == NULL))
         return (lower->value != NULL) == (merging->rules->removal == SHARED_REMOVAL_LOSES) ? lower
                                                                                            : higher;
-    return revision_of(merging->rules, lower) > revision_of(merging->rules, higher) ? lower
+
+    high = revision_of(merging->rules, higher);
+    low = revision_of(merging->rules, lower);
+    if (high != low)
+        return low > high ? lower : higher;
+    return shared_dots_newest(last_of(lower)) > shared_dots_newest(last_of(higher)) ? lower
                                                                                     : higher;
 }
 

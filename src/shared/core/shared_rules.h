@@ -43,6 +43,10 @@ struct shared_rules {
     /* A value that has this key wins a conflict with one that does not. That includes a later value
      * from 0.6.0, which cannot read such a value, and so did not mean to replace it. */
     const char *prevailing;
+    /* The key that says when the value's credentials were last replaced, in Unix milliseconds. The
+     * newer credentials win a conflict, so that another change cannot bring the old ones back. A
+     * value without it may have replaced them with its last change. */
+    const char *credentials_date;
     /* Drops from a merged value what its fields cannot have together. Returns the title of the
      * field that it changed, or NULL. */
     const char *(*repair)(json_t *value);

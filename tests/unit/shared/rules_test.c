@@ -60,6 +60,7 @@ static struct shared_version without_history(const char *value, struct shared_do
 #define WAITING                                                                                    \
     "{'version':1,'place':'nas','every':'day','keep':'7d','waiting':{'keep':'1d','every':'day'}}"
 #define BUCKET "{'location':'nas','password':'p','s3_key_id':'1','s3_secret':'1'}"
+#define DATED  "{'location':'nas','credentials_unix_ms':5}"
 #define VPN    "{'key':'k','address':'10.0.0.2','bits':24,'host':'','port':1}"
 
 /* The changes and the result are patches of `base`, and NULL is a removal. `conflict` is NULL if
@@ -95,6 +96,17 @@ static const struct example {
     {"backup-last-schedule", SCHEDULE, "{'keep':'9d'}", "{'keep':'1d'}", "{'keep':'9d'}", NULL},
     {"backup-place/1", BUCKET, "{'s3_key_id':'2'}", "{'s3_secret':'3'}", "{'s3_secret':'3'}", "[]"},
     {"backup-place/1", BUCKET, "{'s3_secret':'3'}", NULL, "{'s3_secret':'3'}", "[]"},
+    {"backup-place/1", DATED, "{'s3_secret':'2','credentials_unix_ms':20}", "{'ca':'c'}",
+     "{'s3_secret':'2','credentials_unix_ms':20}", "[]"},
+    {"backup-place/1", DATED, "{'encrypted':'a','credentials_unix_ms':20}", "{'encrypted':'b'}",
+     "{'encrypted':'a','credentials_unix_ms':20}", "[]"},
+    {"backup-place/1", DATED, "{'s3_secret':'2','credentials_unix_ms':20}", "{'encrypted':'b'}",
+     "{'s3_secret':'2','credentials_unix_ms':20}", "[]"},
+    {"backup-place/1", DATED, "{'encrypted':'a'}", "{'ca':'c'}", "{'encrypted':'a'}", "[]"},
+    {"backup-place/1", DATED, "{'ca':'b'}", "{'ca':'c'}", "{'ca':'c'}", "[]"},
+    /* The earlier change has no date, like one by 0.6.0, so it may have replaced the keys. */
+    {"backup-place/1", BUCKET, "{'s3_secret':'2'}", "{'ca':'c','credentials_unix_ms':1}",
+     "{'s3_secret':'2'}", "[]"},
     {"vpn/config", VPN, "{'address':'10.0.0.3'}", "{'host':'h'}",
      "{'address':'10.0.0.3','host':'h'}", NULL},
     {"vpn/config", VPN, "{'host':'h'}", "{'key':'new'}", "{'key':'new'}", "[]"},
