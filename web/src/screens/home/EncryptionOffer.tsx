@@ -29,7 +29,8 @@ export function EncryptionOffer() {
         machines then unlock each other.
       </p>
       <p>
-        To turn it on, press e on the screen of PPN OS, or run <code>sudo ppn setup</code> on Debian.
+        Turn it on at one of your own machines, because the recovery phrase must never be entered in a browser. On PPN OS, press e at the
+        machine’s screen, and then Enter. On Debian, run <code>sudo ppn setup</code>.
       </p>
     </Card>
   );
