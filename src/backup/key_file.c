@@ -9,9 +9,9 @@
 #include "backup/secrets_state.h"
 #include "node/api/action.h"
 
-#define PREFIX "backup-key-erased/"
+#define PREFIX BACKUP_KEY_ERASED_PREFIX
 
-enum { NOTE_VERSION = 1, NAME_TEXT = sizeof(PREFIX) + RESTIC_REPOSITORY_KEY_TEXT };
+enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_REPOSITORY_KEY_TEXT };
 
 static const char *name_of(const char *id, char name[static NAME_TEXT])
 {
@@ -46,7 +46,7 @@ enum ppn_error node_key_file_note_erased(const struct node_backups *backups, con
     if (!is_in_use(backups, id))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no backup destination has this SSH key");
 
-    json_auto_t *note = json_pack("{s:i}", "version", NOTE_VERSION);
+    json_auto_t *note = json_pack("{s:i}", "version", BACKUP_KEY_ERASED_VERSION);
     if (note == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_shared_set(backups->shared, name_of(id, name), note, NODE_SHARED_PRIVATE, done,

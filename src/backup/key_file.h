@@ -3,7 +3,7 @@
 
 /* `ppn backup` creates the SSH key of a destination in a home folder, which ppn-node cannot see. The
  * file is assumed to exist until the shared setting backup-key-erased/ID says otherwise. ID is the
- * key's `ssh_key_id`. */
+ * key's `ssh_key_id`. A restore writes that setting for each key that it brings from a backup. */
 
 #include "backup/flow.h"
 #include "node/pool/shared_settings.h"

@@ -14,3 +14,8 @@ enum backup_secrets_obstacle {
     BACKUP_SECRETS_NO_KEY,     /* the pool does not release its key to the member */
     BACKUP_SECRETS_UNERASED    /* it cannot erase the old values from its disk */
 };
+
+/* The shared setting that says that no file has an SSH key (../key_file.h). Its name ends with the
+ * key's `ssh_key_id`, and its value has only a version. */
+#define BACKUP_KEY_ERASED_PREFIX "backup-key-erased/"
+enum { BACKUP_KEY_ERASED_VERSION = 1 };

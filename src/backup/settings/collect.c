@@ -135,8 +135,9 @@ static json_t *destinations_json(const struct node_flows *flows, json_t *secrets
         const json_t *limit = json_object_get(node_shared_get(flows->shared, name), "bytes");
 
         (void)json_array_append_new(
-            destinations, json_pack("{ss ss sO*}", "location", repo.location.text, "repository",
-                                    repo.repository, "verify_limit", limit));
+            destinations, json_pack("{ss ss sO* ss*}", "location", repo.location.text, "repository",
+                                    repo.repository, "verify_limit", limit, "ssh_key_id",
+                                    repo.ssh_key_id[0] != '\0' ? repo.ssh_key_id : NULL));
         if (repo.location.kind != RESTIC_FOLDER && !restic_repository_is_locked(&repo))
             (void)ppn_json_put(secrets, repo.location.text, restic_repository_json(&repo));
     }

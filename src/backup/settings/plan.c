@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "backup/core/backup_secrets.h"
+#include "backup/restic/restic_repository.h"
 #include "backup/schedule_setting.h"
 #include "backup/settings/plan_item.h"
 #include "monitor/alert_channel.h"
@@ -76,6 +78,20 @@ static bool is_read_as_of(const struct plan *plan, const char *location)
            source[size] == '@';
 }
 
+/* An SSH key that comes from a backup is in no home folder, unless this pool has the same one already.
+ * Returns NULL if there is nothing to note. */
+static json_t *note_no_key_file(const struct plan *plan, const json_t *secret)
+{
+    const char *key = ppn_json_text(secret, "ssh_key");
+    char id[RESTIC_REPOSITORY_KEY_TEXT];
+    restic_repository_key(key, id);
+    if (key[0] == '\0' || plan_find(plan->current, "destinations", "ssh_key_id", id) != NULL)
+        return NULL;
+
+    return json_pack("{ss ss+ s{si}}", "do", "set", "name", BACKUP_KEY_ERASED_PREFIX, id, "value",
+                     "version", BACKUP_KEY_ERASED_VERSION);
+}
+
 static void add_destination(const struct plan *plan, const json_t *destination)
 {
     static const char *const credentials[] = {
@@ -105,7 +121,9 @@ static void add_destination(const struct plan *plan, const json_t *destination)
     } else {
         json_t *body = pick(secret, credentials);
         (void)ppn_json_put(body, "place", json_string(text));
-        plan_ready(plan, item, json_pack("[o]", plan_call("POST", body, "/v1/backup-places")));
+        plan_ready(plan, item,
+                   json_pack("[o* o]", note_no_key_file(plan, secret),
+                             plan_call("POST", body, "/v1/backup-places")));
     }
 }
 

@@ -220,7 +220,9 @@ static int check_new(struct cli *cli, const struct cli_repository *repo,
 static int register_repository(struct cli *cli, const struct cli_repository *repo,
                                const struct restic_location *location, bool known)
 {
-    json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", repo->create,
+    /* New keys must be able to store backups. A known repository is never created again. */
+    bool writes = repo->create || (known && repo->new_keys && !restic_location_is_view(location));
+    json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", writes,
                              "system_disk", repo->system_disk);
     bool created = false;
     struct ppn_failure failure;

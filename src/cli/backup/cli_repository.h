@@ -22,6 +22,9 @@ struct cli_repository {
 #define CLI_CA_OPTION(repo)                                                                        \
     {"--ca FILE", "certificate to trust for an S3 server that is not publicly trusted",            \
      .text = &(repo)->ca}
+#define CLI_NEW_KEYS_OPTION(repo)                                                                  \
+    {"--new-keys", "replace the stored keys of a server or the stored password of a share",        \
+     .flag = &(repo)->new_keys}
 #define CLI_AS_OF_OPTION(repo)                                                                     \
     {"--as-of TIME",                                                                               \
      "read a versioned or locked S3 bucket as it was at a time such as \"2026-01-31 14:00\", "     \

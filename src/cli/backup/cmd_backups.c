@@ -264,15 +264,18 @@ static int run(struct cli *cli)
         return cli_usage(cli, "--as-of only lists backups, because an earlier state is read-only");
     if (dismisses && cli->args[0] != NULL)
         return cli_usage(cli, "a loss is dismissed for a whole destination, so do not name a VM");
+    if (repo.new_keys && count_actions() > 0)
+        return cli_usage(cli, "--new-keys cannot be combined with another action");
     if (expiry.expires || expiry.repairs)
         return cli_expire_run(cli, &expiry, &task, &repo);
     if (forgotten != NULL && (pages || repo.text != NULL))
         return cli_usage(cli, "--forget cannot be combined with --recovery-sheet or --from");
     if (forgotten != NULL)
         return forget(cli, forgotten, repo.yes);
-    int code = repo.text != NULL || repo.ca != NULL || repo.phrase || repo.as_of != NULL
-                   ? cli_repository_resolve(cli, &repo, location)
-                   : CLI_OK;
+    int code =
+        repo.text != NULL || repo.ca != NULL || repo.new_keys || repo.phrase || repo.as_of != NULL
+            ? cli_repository_resolve(cli, &repo, location)
+            : CLI_OK;
     return code != CLI_OK ? code : act(cli, location);
 }
 
@@ -311,6 +314,7 @@ static const struct cli_option options[] = {
      .alias = "page", .flag = &pages},
     {"--forget DESTINATION", "remove this destination from the pool without deleting its backups",
      .text = &forgotten},
+    CLI_NEW_KEYS_OPTION(&repo),
     CLI_CA_OPTION(&repo),
     CLI_PASSWORD_OPTION(&repo),
     CLI_PHRASE_OPTION(&repo),

@@ -3,6 +3,7 @@
 
 #include <criterion/criterion.h>
 
+#include "backup/restic/restic_repository.h"
 #include "backup/settings/plan.h"
 #include "base/json.h"
 
@@ -110,6 +111,26 @@ Test(plan, the_schedule_leaves_out_a_destination_that_failed)
     (void)json_array_append(part("finished"), server);
     make_plan("all");
     cr_assert_not(mentions(expect("schedule", "ready"), "nas"));
+}
+
+Test(plan, a_restored_ssh_key_is_in_no_file_unless_this_pool_has_it_already)
+{
+    char id[RESTIC_REPOSITORY_KEY_TEXT];
+    restic_repository_key("SECRET-SSH", id);
+    make_plan("all");
+    cr_assert_not(mentions(items, "backup-key-erased/"));
+
+    json_t *secrets = json_object_get(json_object_get(part("source"), "settings"), "secrets");
+    json_t *server = json_object_get(json_object_get(secrets, "destinations"), "smb://nas/backup");
+    cr_assert(ppn_json_put(server, "ssh_key", json_string("SECRET-SSH")));
+    make_plan("all");
+    json_auto_t *note = json_sprintf("backup-key-erased/%s", id);
+    cr_assert(mentions(expect("destination:smb://nas/backup", "ready"), json_string_value(note)));
+
+    json_t *known = json_array_get(json_object_get(part("current"), "destinations"), 0);
+    cr_assert(ppn_json_put(known, "ssh_key_id", json_string(id)));
+    make_plan("all");
+    cr_assert_not(mentions(items, "backup-key-erased/"));
 }
 
 Test(plan, the_schedule_never_goes_to_a_source_that_is_read_only)

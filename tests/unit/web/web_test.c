@@ -467,6 +467,8 @@ Test(arguments, a_field_stays_a_value)
         {"backup-sftp", "{'place':'/etc','every':'day'}", "invalid"},
         {"sftp-open", "{'place':'sftp:a@b:c','password':'my words'}",
          "ppn|backups|--json|--from=sftp:a@b:c|--password-file=" WEB_UPLOAD_PATH "|--"},
+        {"sftp-open", "{'place':'sftp:a@b:c','new_keys':true}",
+         "ppn|backups|--json|--from=sftp:a@b:c|--new-keys|--"},
         {"invite-close", "{'id':'--key=/k'}", "invalid"},
         {"doctor", "[]", "invalid"},
         {"setup", "{}", "not_found"}};

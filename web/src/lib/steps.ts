@@ -226,7 +226,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "forget-place": link("See backups", "backups"),
   "backup-off": link("See backups", "backups"),
   "keep-backups": link("See backups", "backups"),
-  "backup-new-keys": link("Add the destination again", "backups"),
+  "backup-new-keys": link("Replace the destination’s keys", "backups"),
 
   "show-encryption": link("See encryption", "settings", "encryption"),
   "show-sealing": link("See sealed machines", "settings", "encryption"),

@@ -7,6 +7,7 @@ import { Opens } from "../shared/Opens.tsx";
 import { OwnerOnly } from "../shared/OwnerOnly.tsx";
 import { Locks, ProtectionLine } from "./Locks.tsx";
 import { isUsb, type Schedule } from "./plan.ts";
+import { ReplaceKey } from "./ReplaceKey.tsx";
 
 const KINDS = { folder: "A disk or a mounted share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
 const OPENS_WITH = {
@@ -87,6 +88,15 @@ export function Destinations({ destinations, schedule, titleOf, onAdd, onPrint, 
                 <Button small label={`Print the password for ${destination.location}`} onClick={() => onPrint(destination)}>
                   Print the password
                 </Button>
+                {destination.kind === "sftp" && (
+                  <Opens
+                    small
+                    label={`Replace the key for ${destination.location}`}
+                    dialog={(close) => <ReplaceKey destination={destination} onDone={onChange} onClose={close} />}
+                  >
+                    Replace the key
+                  </Opens>
+                )}
                 <Opens
                   small
                   kind="quiet"

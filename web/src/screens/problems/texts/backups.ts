@@ -150,8 +150,8 @@ export const BACKUPS: Texts = {
       },
       {
         when: { next: "list-backups" },
-        says: "Ask whoever added {place} to list the backups on the same command line, which erases their SSH key file for it.",
-        other: "Replace the key only if they cannot.",
+        says: "Replace the SSH key of {place} under Backups, because its file may still be in the home folder of whoever added it.",
+        more: "Alternatively, they can list the backups on the same command line, which erases that file.",
       },
       { when: { is: ["obstacle", "unerased"] }, says: "Free up disk space on {node}, so that PPN can erase the unencrypted passwords." },
     ],
