@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import type { Vm } from "../src/api/schema.ts";
 import { button, confirm, checkScreen, posted, ppn, visit } from "./lab.ts";
+import { consents } from "./rented.ts";
 import { emptySystem } from "./steps.ts";
 import { chooseFromMenu, openTab } from "./vm-page.ts";
 
@@ -126,4 +127,6 @@ await visit("n1", async (here) => {
     const body = await posted(page, "Create VM", "/v1/vms");
     assert.deepEqual([body.vcpus, body.memory_bytes, body.mac], [2, 192 << 20, MAC]);
   });
+
+  await here.step("a rented machine, and another Compose project, need the owner's consent", () => consents(here));
 });
