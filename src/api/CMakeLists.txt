@@ -9,4 +9,4 @@ ppn_library(api
 # Apart, because the daemon links no HTTP client.
 ppn_library(api_client
     SOURCES api_client.c api_remote.c
-    LINK ppn_api_words ppn_base ppn_os PkgConfig::CURL PkgConfig::JANSSON)
+    LINK ppn_api_words ppn_base ppn_os ppn_scratch_file PkgConfig::CURL PkgConfig::JANSSON)

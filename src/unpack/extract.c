@@ -7,6 +7,7 @@
 #include <zlib.h>
 
 #include "base/step.h"
+#include "unpack/scratch_file.h"
 #include "unpack/unpack.h"
 
 enum {
@@ -66,8 +67,8 @@ static la_ssize_t read_input(struct archive *archive, void *context, const void 
 {
     struct job *job = context;
     int64_t at = job->from.start + job->position, left = job->from.size - job->position;
-    ssize_t size =
-        pread(job->from.fd, job->input, left < READ_BYTES ? (size_t)left : READ_BYTES, at);
+    ssize_t size = scratch_pread(job->from.fd, job->input,
+                                 left < READ_BYTES ? (size_t)left : READ_BYTES, (uint64_t)at);
     (void)archive;
     if (size < 0)
         broken(job, strerror(errno));

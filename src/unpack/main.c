@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "unpack/confine.h"
+#include "unpack/scratch_file.h"
 #include "unpack/unpack.h"
 
 static void write_record(enum unpack_type type, uint64_t offset, struct ppn_slice payload)
@@ -27,7 +28,7 @@ static enum ppn_error read_ovf(struct unpack_input input, struct ppn_failure *fa
     if (input.size > UNPACK_OVF_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG,
                         "its OVF descriptor is over the limit of %d MiB", UNPACK_OVF_MAX >> 20);
-    if (pread(input.fd, xml, (size_t)input.size, input.start) != input.size)
+    if (scratch_pread(input.fd, xml, (size_t)input.size, (uint64_t)input.start) != input.size)
         return ppn_fail(failure, PPN_ERROR_IO, "its OVF descriptor cannot be read");
     return unpack_ovf(ppn_slice(xml, (size_t)input.size), write_record, failure);
 }

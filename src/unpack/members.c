@@ -1,11 +1,35 @@
 // SPDX-License-Identifier: ISC
 #include <archive.h>
 #include <archive_entry.h>
+#include <errno.h>
 #include <unistd.h>
 
+#include "unpack/scratch_file.h"
 #include "unpack/unpack.h"
 
 enum { READ_BYTES = 64 * 1024 };
+
+struct input {
+    int fd;
+    uint8_t bytes[READ_BYTES];
+};
+
+static la_ssize_t read_input(struct archive *archive, void *context, const void **bytes)
+{
+    struct input *input = context;
+    ssize_t size = scratch_read(input->fd, input->bytes, sizeof(input->bytes));
+
+    if (size < 0)
+        archive_set_error(archive, errno, "%s", strerror(errno));
+    *bytes = input->bytes;
+    return size;
+}
+
+static la_int64_t skip_input(struct archive *, void *context, la_int64_t size)
+{
+    const struct input *input = context;
+    return lseek(input->fd, size, SEEK_CUR) >= 0 ? size : 0;
+}
 
 static enum ppn_error broken(struct archive *archive, struct ppn_failure *failure)
 {
@@ -61,13 +85,14 @@ static enum ppn_error walk(struct archive *archive, la_int64_t file_bytes, unpac
 
 enum ppn_error unpack_members(int fd, unpack_sink *sink, struct ppn_failure *failure)
 {
+    struct input input = {.fd = fd};
     la_int64_t file_bytes = lseek(fd, 0, SEEK_END);
     struct archive *archive = archive_read_new();
     if (archive == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     (void)archive_read_support_format_tar(archive);
     (void)lseek(fd, 0, SEEK_SET);
-    enum ppn_error error = archive_read_open_fd(archive, fd, READ_BYTES) == ARCHIVE_OK
+    enum ppn_error error = archive_read_open2(archive, &input, NULL, read_input, skip_input, NULL) == ARCHIVE_OK
                                ? walk(archive, file_bytes, sink, failure)
                                : broken(archive, failure);
     (void)archive_read_free(archive);

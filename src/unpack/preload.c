@@ -2,8 +2,10 @@
 
 /* ppn-confine.so is preloaded into qemu-img. It confines the process before main(), when the
  * libraries are loaded. qemu-img takes files only by name, so open() is replaced: it turns the
- * names of protocol.h into the descriptors that `ppn` handed over. */
+ * names of protocol.h into the descriptors that `ppn` handed over. pread() and preadv() are replaced
+ * too, so that it can read scratch files. */
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -11,10 +13,12 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "unpack/confine.h"
 #include "unpack/protocol.h"
+#include "unpack/scratch_file.h"
 
 static bool skips_syncs;
 
@@ -56,3 +60,41 @@ static int sync_if_wanted(int fd)
 }
 
 int unpack_fdatasync(int fd) __asm__("fdatasync") __attribute__((alias("sync_if_wanted")));
+
+static ssize_t read_given(int fd, void *bytes, size_t size, off64_t offset)
+{
+    static typeof(read_given) *_Atomic original;
+
+    if (scratch_is_encrypted(fd))
+        return scratch_pread(fd, bytes, size, (uint64_t)offset);
+    if (original == NULL)
+        original = (typeof(read_given) *)dlsym(RTLD_NEXT, "pread64");
+    return original(fd, bytes, size, offset);
+}
+
+static ssize_t read_given_parts(int fd, const struct iovec *parts, int count, off64_t offset)
+{
+    static typeof(read_given_parts) *_Atomic original;
+    ssize_t done = 0;
+
+    if (original == NULL)
+        original = (typeof(read_given_parts) *)dlsym(RTLD_NEXT, "preadv64");
+    if (!scratch_is_encrypted(fd))
+        return original(fd, parts, count, offset);
+
+    for (int i = 0; i < count; i++) {
+        ssize_t got = read_given(fd, parts[i].iov_base, parts[i].iov_len, offset + done);
+        if (got < 0)
+            return -1;
+        done += got;
+        if ((size_t)got < parts[i].iov_len)
+            break;
+    }
+    return done;
+}
+
+ssize_t unpack_pread64(int fd, void *bytes, size_t size, off64_t offset) __asm__("pread64")
+    __attribute__((alias("read_given")));
+ssize_t unpack_preadv64(int fd, const struct iovec *parts, int count,
+                        off64_t offset) __asm__("preadv64")
+    __attribute__((alias("read_given_parts")));

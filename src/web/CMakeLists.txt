@@ -6,7 +6,7 @@ ppn_library(web_arguments SOURCES web_arguments.c LINK ppn_web ppn_base PkgConfi
 ppn_library(web_server
     SOURCES web_command.c web_console.c web_devices.c web_exchange.c web_files.c web_imports.c web_owner.c web_ppn.c
             web_relay.c web_server.c web_session.c web_tls.c
-    LINK ppn_web ppn_web_arguments ppn_api_words ppn_input ppn_os crypt PkgConfig::MICROHTTPD PkgConfig::OPENSSL
+    LINK ppn_web ppn_web_arguments ppn_api_words ppn_input ppn_os ppn_scratch_file crypt PkgConfig::MICROHTTPD PkgConfig::OPENSSL
          PkgConfig::QRENCODE ${WSLAY_LIBRARY})
 file(RELATIVE_PATH programs ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn ${CMAKE_INSTALL_FULL_BINDIR})
 target_compile_definitions(ppn_web_server PUBLIC PPN_BIN_FROM_HELPERS="${programs}")

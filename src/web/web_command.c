@@ -22,6 +22,7 @@
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_space.h"
+#include "unpack/scratch_file.h"
 #include "web/web_ppn.h"
 
 enum { BLOCK_SIZE = 128 * 1024, PASSWORD_MAX = 256, REQUEST_HEAD_MAX = 256, MIB = 1024 * 1024 };
@@ -65,25 +66,25 @@ static enum ppn_error cannot_store(struct ppn_failure *failure, int number)
 }
 
 /* The file has no name, so a crash leaves nothing behind, and a VMDK cannot refer to files next to
- * it. The free space is checked before each block, because other programs write to the disk too. */
-static enum ppn_error store_upload(uint64_t size, struct ppn_failure *failure)
+ * it. The free space is checked before each block, because other programs write to the disk too.
+ * An import's upload is encrypted, because the VM may be. */
+static enum ppn_error store_upload(uint64_t size, bool imports, struct ppn_failure *failure)
 {
     static char block[BLOCK_SIZE];
     int fd = open(upload_folder(), O_TMPFILE | O_RDWR, 0600);
     if (fd < 0 || dup2(fd, WEB_UPLOAD_FD) < 0)
         return cannot_store(failure, errno);
-    for (uint64_t left = size; left > 0;) {
+    int error = imports ? scratch_encrypt(WEB_UPLOAD_FD) : 0;
+    for (uint64_t left = size; error == 0 && left > 0;) {
         size_t part = left < sizeof(block) ? (size_t)left : sizeof(block);
         if (left > upload_capacity())
             return cannot_store(failure, ENOSPC);
         if (!os_read_all(WEB_COMMAND_FD, block, part))
             return ppn_fail(failure, PPN_ERROR_CLOSED, "The upload was interrupted. Try again.");
-        ssize_t written = write(WEB_UPLOAD_FD, block, part);
-        if (written != (ssize_t)part)
-            return cannot_store(failure, written < 0 ? errno : ENOSPC);
+        error = scratch_write(WEB_UPLOAD_FD, size - left, block, part);
         left -= part;
     }
-    return PPN_OK;
+    return error == 0 ? PPN_OK : cannot_store(failure, error);
 }
 
 /* The first field is the last part of the path, and the others are in the query. */
@@ -199,7 +200,7 @@ static json_t *upload(const struct web_command_call *call)
 
     enum ppn_error error = upload_arguments(call->target, &arguments, &failure);
     if (error == PPN_OK)
-        error = store_upload(call->size, &failure);
+        error = store_upload(call->size, ppn_begins(call->target, WEB_IMPORTS_PATH), &failure);
     if (error == PPN_OK && web_target_keeps_upload(call->target))
         return keep_upload(call);
 

@@ -9,6 +9,7 @@
 #include "base/disk.h"
 #include "base/number.h"
 #include "os/os_space.h"
+#include "unpack/scratch_file.h"
 
 enum { BLOCK = 4096, SPACE_CHECK_STEP = 16 * 1024 * 1024, READ_BYTES = 256 * 1024 };
 
@@ -27,13 +28,7 @@ static int write_run(int fd, uint64_t offset, const uint8_t *bytes, size_t size,
         *allowed = cost + ppn_min(available - cost, SPACE_CHECK_STEP);
     }
     *allowed -= cost;
-    for (size_t done = 0; done < size;) {
-        ssize_t written = pwrite(fd, bytes + done, size - done, (off_t)(offset + done));
-        if (written <= 0)
-            return written < 0 ? errno : ENOSPC;
-        done += (size_t)written;
-    }
-    return 0;
+    return scratch_write(fd, offset, bytes, size);
 }
 
 int cli_file_write(int fd, uint64_t offset, struct ppn_slice bytes, uint64_t *allowed)
@@ -59,7 +54,7 @@ int cli_file_digest(int fd, uint64_t start, uint64_t size, size_t digits,
     EVP_MD_CTX *state = EVP_MD_CTX_new();
     int error = state != NULL && EVP_DigestInit_ex(state, type, NULL) == 1 ? 0 : ENOTSUP;
     for (uint64_t at = 0; error == 0 && at < size;) {
-        ssize_t got = pread(fd, bytes, ppn_min(size - at, READ_BYTES), (off_t)(start + at));
+        ssize_t got = scratch_pread(fd, bytes, ppn_min(size - at, READ_BYTES), start + at);
         if (got <= 0)
             error = got < 0 ? errno : ENODATA;
         else if (EVP_DigestUpdate(state, bytes, (size_t)got) != 1)

@@ -4,13 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
+#include "unpack/scratch_file.h"
 
 enum {
     MEMORY_MIB = 2048,
@@ -62,14 +65,35 @@ static bool set_descriptors(const struct disk_helper *helper, int preloaded)
            (preloaded < 0 || fcntl(preloaded, F_SETFD, 0) == 0);
 }
 
+/* Of our own environment, a helper gets only the keys of scratch files. `preload` may be NULL.
+ * Returns NULL if memory runs out. */
+static char **make_environment(char *preload)
+{
+    static char one_arena[] = "MALLOC_ARENA_MAX=1"; /* each arena uses 64 MiB of the limit */
+    size_t ours = 0, count = 0;
+    while (environ[ours] != NULL)
+        ours++;
+
+    char **environment = calloc(ours + 3, sizeof(char *));
+    if (environment == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < ours; i++)
+        if (ppn_begins(environ[i], SCRATCH_KEY_PREFIX))
+            environment[count++] = environ[i];
+    environment[count++] = one_arena;
+    environment[count] = preload;
+    return environment;
+}
+
 /* `program` is ppn-unpack, or ppn-confine.so if the helper is qemu-img. */
 static _Noreturn void execute(const struct disk_helper *helper, int program, bool qemu)
 {
-    char preload[64], one_arena[] = "MALLOC_ARENA_MAX=1"; /* each arena uses 64 MiB of the limit */
-    char *environment[] = {one_arena, qemu ? preload : NULL, NULL};
+    char preload[64];
     char *const *argv = (char *const *)helper->argv;
     (void)snprintf(preload, sizeof(preload), "LD_PRELOAD=/proc/self/fd/%d", program);
-    if (!set_descriptors(helper, qemu ? program : -1) || !set_limits(helper)) {
+    char **environment = make_environment(qemu ? preload : NULL);
+    if (environment == NULL || !set_descriptors(helper, qemu ? program : -1) || !set_limits(helper)) {
         (void)dprintf(STDERR_FILENO, "cannot drop the privileges of %s: %s", argv[0],
                       strerror(errno));
         _exit(1);

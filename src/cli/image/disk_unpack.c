@@ -13,6 +13,7 @@
 #include "cli/image/disk_extents.h"
 #include "cli/image/disk_stream.h"
 #include "image/image_format.h"
+#include "unpack/scratch_file.h"
 
 enum { STORE_ALL = UNPACK_FILES_MAX, STORE_NONE = STORE_ALL + 1, PAGE = 4096 };
 
@@ -144,8 +145,9 @@ static bool end_file(struct unpacking *u)
     file->size = u->from.record.offset;
     if (file->start > 0 && file->start + file->size > packed->start + packed->size)
         return DISK_FAIL(u->work, DISK_CUT_OFF);
-    if (file->start == 0 && ftruncate(file->fd, (off_t)file->size) != 0)
-        return cannot_write(u->work, errno);
+    int error = file->start == 0 ? scratch_resize(file->fd, file->size) : 0;
+    if (error != 0)
+        return cannot_write(u->work, error);
     return file->sampled || !disk_is_listed(file, ".ovf") || read_ovf(u, file);
 }
 

@@ -14,7 +14,9 @@
 #include "base/number.h"
 #include "cli/image/big_file.h"
 #include "input/text.h"
+#include "os/os_file.h"
 #include "os/os_space.h"
+#include "unpack/scratch_file.h"
 
 void disk_report(struct disk_work *work, const char *format, ...)
 {
@@ -45,8 +47,8 @@ static bool read_at(struct disk_work *work, const struct disk_file *file, void *
                     uint64_t offset)
 {
     for (size_t done = 0; done < size;) {
-        ssize_t got = pread(file->fd, (char *)bytes + done, size - done,
-                            (off_t)(file->start + offset + done));
+        ssize_t got =
+            scratch_pread(file->fd, (char *)bytes + done, size - done, file->start + offset + done);
         if (got <= 0)
             return DISK_FAIL(work, "cannot read it: %s",
                              got < 0 ? strerror(errno) : "it shrank while it was being read");
@@ -161,8 +163,11 @@ int disk_temporary(struct disk_work *work)
         if (fd >= 0)
             (void)unlink(path);
     }
-    if (fd < 0)
-        disk_report_unwritable(work, errno);
+    int error = fd < 0 ? errno : imports(work) ? scratch_encrypt(fd) : 0;
+    if (error != 0) {
+        disk_report_unwritable(work, error);
+        os_close(&fd);
+    }
     return fd;
 }
 
@@ -180,7 +185,7 @@ bool disk_announce_space(struct disk_work *work, uint64_t bytes)
     work->curable |= work->full;
     disk_report(work,
                 "it must be unpacked first, which needs %s in %s, where %s is available. The "
-                "unpacked file is not encrypted, and uses disk space in addition to the VM's disk "
+                "unpacked file uses disk space in addition to the VM's disk "
                 "until the import ends. %s: TMPDIR=FOLDER ppn import ...",
                 needed, work->folder, left,
                 work->full ? "Free some space there, or choose a folder on another disk"

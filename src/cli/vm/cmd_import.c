@@ -448,7 +448,7 @@ CLI_COMMAND(cli_import, "import", "FILE [--name NAME] [--node NODE] [--stopped] 
             "Creates a VM from an exported VM or a disk image", .run = run, .options = options,
             .arguments = {1, 1, ":files"},
             .note = "If FILE is -, it is read from standard input. A pipe is stored in a "
-                    "temporary, unencrypted file first.",
+                    "temporary, encrypted file first.",
             .examples =
                 "ppn import web.ppnvm --name web\nppn import shop.vmdk --memory 4G\n"
                 "ppn import shop.ova --from-ovf --dry-run\nppn import shop.ova --from-ovf\n");

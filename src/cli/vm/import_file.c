@@ -13,6 +13,7 @@
 #include "image/image_qcow2.h"
 #include "image/image_qcow2_decode.h"
 #include "os/os_file.h"
+#include "unpack/scratch_file.h"
 
 enum { MANIFEST = VM_MANIFEST_FILES, MEMBERS };
 enum { READ_BYTES = 256 * 1024, QCOW2_VERSION = 3 };
@@ -24,7 +25,7 @@ struct member {
 
 static bool read_at(const struct import_file *file, uint64_t offset, uint8_t *bytes, size_t size)
 {
-    return pread(file->work.file.fd, bytes, size, (off_t)offset) == (ssize_t)size;
+    return scratch_pread(file->work.file.fd, bytes, size, offset) == (ssize_t)size;
 }
 
 static bool check_kind(struct disk_work *work)

@@ -8,6 +8,7 @@
 
 #include "cli/image/big_file.h"
 #include "cli/image/disk_work.h"
+#include "unpack/scratch_file.h"
 
 enum { BLOCK_BYTES = 1024 * 1024 };
 
@@ -26,7 +27,9 @@ static bool copy_input(struct disk_work *work, int file)
         size += count;
     }
 
-    if (error == 0 && (ftruncate(file, (off_t)size) != 0 || dup2(file, STDIN_FILENO) < 0))
+    if (error == 0)
+        error = scratch_resize(file, size);
+    if (error == 0 && dup2(file, STDIN_FILENO) < 0)
         error = errno;
     if (error != 0)
         disk_report_unwritable(work, error);

@@ -354,6 +354,8 @@ class Owner(Case):
         until(lambda: client.import_states() == ["kept"])
         self.assertIn("no machine", client.last("GET", "/web/imports")["imports"][0]["error"]["message"])
         self.assertEqual(stored_bytes(children), [len(DISK)])
+        uploads = [pathlib.Path(f"/proc/{pid}/fd/4") for pid in children.read_text().split()]
+        self.assertEqual([BLOCK[:16] in file.read_bytes() for file in uploads if file.is_file()], [False])
 
         Daemon.go_on.clear()
         self.assertEqual([client.status("POST", f"/web/imports/b?keep={IMPORT_ID}") for _ in range(2)], [200, 409])
