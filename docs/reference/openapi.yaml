@@ -3728,6 +3728,27 @@ paths:
             application/x-ndjson:
               schema: { $ref: '#/components/schemas/Line' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/images/{image}/share:
+    parameters:
+      - { $ref: '#/components/parameters/image' }
+    post:
+      operationId: image_share
+      x-from: local
+      summary: Allows a rented machine to download an image
+      description: This cannot be undone. Fails with `unauthorized` on a node that is rented or does not have the `operate` permission.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [node]
+              properties:
+                node: { type: string, description: The name of the rented machine }
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/tasks:
     get:
       operationId: tasks

@@ -158,15 +158,9 @@ enum ppn_error node_change_check_features(const struct node_call *call,
                        : PPN_OK;
 }
 
-static void prepare(struct node_call *call)
+static void sign_names(struct node_call *call)
 {
     const struct ppn_vm_change *change = &((struct arguments *)call->arguments)->change;
-    struct ppn_failure too_old;
-    if (node_change_check_features(call, change, &too_old) != PPN_OK) {
-        node_call_fail(call, &too_old);
-        return;
-    }
-
     uint8_t mac[PPN_MAC_SIZE];
     if (!ppn_mac_parse(change->to.demand.mac, mac) && !gives(change, "name")) {
         sign_and_proceed(call);
@@ -184,6 +178,31 @@ static void prepare(struct node_call *call)
     ppn_mac_text(mac, renaming->spec.config.demand.mac);
     node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &renaming->spec,
                     strcmp(change->to.name, call->vm.info.config.name) != 0, on_name, renaming);
+}
+
+/* The VM's node looks the ISOs up again, and reports any that are missing. */
+static void share_cds(void *context, const struct node_image_found *, const struct ppn_failure *)
+{
+    struct node_call *call = context;
+    const struct ppn_demand *wanted = &((struct arguments *)call->arguments)->change.to.demand;
+
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++)
+        image_shares_add(node_images_shares(call->flows->images), &call->vm.node,
+                         &wanted->cds[drive].hash);
+    sign_names(call);
+}
+
+static void prepare(struct node_call *call)
+{
+    struct ppn_vm_change *change = &((struct arguments *)call->arguments)->change;
+    struct ppn_failure too_old;
+
+    if (node_change_check_features(call, change, &too_old) != PPN_OK)
+        node_call_fail(call, &too_old);
+    else if (image_shares_restrict(call->flows->pool, &call->vm.node))
+        node_cds_resolve(call->flows->images, &change->to.demand, share_cds, call);
+    else
+        sign_names(call);
 }
 
 /* ---- at the VM's node ---- */
@@ -597,6 +616,24 @@ static void on_loaded(void *context, const struct ppn_failure *cause)
     free(loading);
 }
 
+/* A rented machine could read an ISO through the guest of a VM that it requested. */
+static enum ppn_error check_cds_shared(const struct node_call *call, const struct ppn_demand *wanted,
+                                       struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *asker = node_member_name(pool, &call->asker, scratch);
+
+    for (const struct ppn_cd *cd = wanted->cds; cd < wanted->cds + PPN_CDS; cd++)
+        if (cd->name[0] != '\0' && !ppn_node_id_equal(&call->asker, &pool->identity.id) &&
+            !image_shares_allow(node_images_shares(call->flows->images), &call->asker, &cd->hash))
+            return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(SHARE_IMAGE, asker),
+                                 "%s is rented, and %s is not shared with it; on one of your own "
+                                 "machines: {next}",
+                                 asker, cd->name);
+    return PPN_OK;
+}
+
 static void on_cds(void *context, const struct node_image_found *first,
                    const struct ppn_failure *failure)
 {
@@ -604,6 +641,9 @@ static void on_cds(void *context, const struct node_image_found *first,
     const struct node_call *call = &loading->call;
     const struct ppn_demand *wanted = &loading->arguments.change.to.demand;
     struct node_fetch_caller caller = {.context = loading, .done = on_loaded};
+    struct ppn_failure unshared;
+    if (failure == NULL && check_cds_shared(call, wanted, &unshared) != PPN_OK)
+        failure = &unshared;
     if (first != NULL && first->cd != IMAGE_CD_BOOTS) {
         if (wanted->rescue) {
             on_loaded(loading,

@@ -32,6 +32,7 @@
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
 #include "devices/people/reach.h"
+#include "node/vms/rented_images.h"
 #include "node/vms/rented_offline.h"
 #include "replica/replicas.h"
 #include "node/transfer/transfer.h"
@@ -85,6 +86,7 @@ static void state_changed(struct node *node, const struct node_change *change)
         node_log_sync_meet(node->flows.log_sync, &change->node);
         node_ownership_meet(node->flows.ownership, &change->node);
         node_shared_sync_meet(node->flows.shared_sync, &change->node);
+        node_rented_images_adopt(&node->flows, &change->node);
         remember_path(node, &change->node);
     }
     node_tell_alarms(&node->pool);
@@ -182,6 +184,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     }
     for (uint32_t i = 0; i < added_count; i++) {
         node_offline_remember(&node->flows, &added[i]);
+        node_rented_images_adopt(&node->flows, &added[i]);
         node_directory_rights(node->flows.directory, &added[i]);
         node_events_member(node->flows.events, &added[i]);
         if (node->flows.remote != NULL)

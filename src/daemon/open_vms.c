@@ -27,6 +27,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "node/vms/removals.h"
+#include "node/vms/rented_images.h"
 #include "node/vms/rented_offline.h"
 #include "node/vms/startup_wait.h"
 #include "node/vms/spawn/spawn.h"
@@ -57,6 +58,7 @@ static enum ppn_error open_images(struct node *node, struct ppn_failure *failure
     struct node_images_config config = {.pool = &node->pool,
                                         .peers = node->flows.peers,
                                         .transfers = node->flows.transfers,
+                                        .shared = node->flows.shared,
                                         .hooks = {node, is_image_used, on_image_repair}};
     return node_images_open(&config, &node->flows.images, failure);
 }
@@ -182,6 +184,7 @@ static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
         node_time_ask(node->flows.time, &vm->node);
     if (!removed) {
         node_offline_review(&node->flows, vm);
+        node_rented_images_review(&node->flows, vm);
         node_removals_review(node->flows.ownership, vm, false);
     }
     node_events_vm(node->flows.events, vm, removed);
@@ -359,8 +362,10 @@ static bool is_away(void *context, const struct ppn_node_id *member)
 static enum ppn_error open_spawn(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    struct node_spawn_config config = {
-        .pool = &node->pool, .peers = flows->peers, .hooks = {node, act_as_origin, act_as_target}};
+    struct node_spawn_config config = {.pool = &node->pool,
+                                       .peers = flows->peers,
+                                       .shares = node_images_shares(flows->images),
+                                       .hooks = {node, act_as_origin, act_as_target}};
     enum ppn_error error = node_spawn_open(&config, &flows->spawn, failure);
     if (error != PPN_OK)
         return error;

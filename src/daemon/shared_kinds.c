@@ -5,7 +5,9 @@
 #include "backup/schedule_setting.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"
+#include "node/images/image_shares.h"
 #include "node/vms/app_counters.h"
+#include "node/vms/rented_images.h"
 
 #define RULES(...) &(const struct shared_rules){__VA_ARGS__}
 
@@ -58,6 +60,7 @@ const struct shared_kind node_shared_kinds[] = {
     /* What is named after its content, and so cannot conflict. */
     {"backup-key-erased/", &automatic},
     {"backup-phrase/", &automatic},
+    {IMAGE_SHARE_PREFIX, &automatic},
     {"passkey/", &automatic},
     {"recovery/", &automatic},
     {"sealing/used", &automatic},
@@ -80,6 +83,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"devices-seen/", &automatic},
     {"https/old-devices", &automatic},
     {"https/used/", &automatic},
+    {RENTED_IMAGES_PREFIX, &automatic},
     {"no-internet/", &automatic},
     {"rotation/", &automatic},
     {"upgrade/", &automatic},

@@ -16,6 +16,7 @@
 #include "move/move_report.h"
 #include "move/move_space.h"
 #include "move/move_state.h"
+#include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/pool/untrusted_advice.h"
 #include "node/transfer/tunnel.h"
@@ -593,6 +594,8 @@ static void send_order(struct move *move, const struct move_order *order)
             free(text);
             return;
         }
+        image_shares_add_vm(node_images_shares(move->flows->images), &granted(move)->node,
+                            &info.config.demand, &move->flows->pool->identity.id);
         message.vm.record = ppn_slice(text, strlen(text));
         message.vm.named = move->stored.named;
         node_move_measure(move->flows, move->departure, &info.config.demand, &message.vm);

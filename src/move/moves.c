@@ -7,6 +7,7 @@
 #include "move/move_in.h"
 #include "move/move_out.h"
 #include "move/move_planner.h"
+#include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
@@ -28,6 +29,7 @@ struct request {
     struct node_vm vm;
     enum wire_move_kind asking;
     struct ppn_node_id asked;
+    struct ppn_node_id target; /* set with WIRE_MOVE_START */
     struct node_move_call call;
     struct os_closure begin;
     node_move_fn *done; /* NULL after node_moves_forget */
@@ -121,6 +123,7 @@ static void ask_to_start(struct request *request, const struct ppn_node_id *targ
 {
     struct wire_move question = {.kind = WIRE_MOVE_START};
     struct ppn_failure failure;
+    request->target = *target;
     if (check_consent(request, target, &failure) != PPN_OK ||
         sign(request, target, &question.grant, &failure) != PPN_OK)
         finish(request, NULL, &failure);
@@ -150,6 +153,10 @@ static void deliver(struct request *request, const struct wire_move *message)
     if (message->task.size > 0)
         answer.task = json_loadb((const char *)message->task.data, message->task.size, 0, NULL);
     bool complete = request->starts ? json_is_object(answer.task) : answer.plan != NULL;
+    /* The source shares the images too, but may be unable to tell the other machines. */
+    if (complete && request->asking == WIRE_MOVE_START)
+        image_shares_add_vm(node_images_shares(request->moves->flows->images), &request->target,
+                            &request->vm.info.config.demand, &request->vm.node);
     finish(request, complete ? &answer : NULL, complete ? NULL : &bad);
     json_decref(answer.task);
 }

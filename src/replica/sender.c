@@ -13,6 +13,7 @@
 #include "base/note.h"
 #include "base/step.h"
 #include "encryption/keys/keys.h"
+#include "node/images/images.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/tunnel.h"
@@ -458,6 +459,8 @@ static void send_order(struct node_sender *sender, const struct replica_action *
     if (action->order.kind == REPLICA_ASK) {
         if (wire_vm_list_encode(0, info, 1, &none, &writer) != PPN_OK)
             return;
+        image_shares_add_vm(node_images_shares(sender->flows->images), &action->to,
+                            &info->config.demand, &sender->flows->pool->identity.id);
         message.listed = ppn_written(&writer);
         message.write_log = sender->sync.ask_ms != 0 ? sender->sync.log : 0;
         message.image_bytes = node_replica_image_bytes(sender->flows, &info->config.demand);

@@ -141,6 +141,23 @@ static int with_image(struct cli *cli, const char *verb, const char *name)
     return cli_finish(code);
 }
 
+static int share(struct cli *cli, const char *name, const char *node)
+{
+    char target[CLI_IMAGE_TARGET_MAX];
+    json_auto_t *answer = NULL;
+    if (node == NULL)
+        return cli_usage(cli, "share needs an image and a machine");
+    if (!ppn_name_valid(node))
+        return cli_usage(cli, "\"%s\" is not the name of a machine", node);
+    if (!cli_target(target, sizeof(target), "images", name, "/share"))
+        return cli_usage(cli, "the name is too long");
+
+    int code = cli_simple(cli, API_POST, target, json_pack("{ss}", "node", node), &answer);
+    if (answer != NULL && !cli->json)
+        (void)printf("%s can now download %s\n", node, name);
+    return cli_finish(code);
+}
+
 static struct cli_image_request request;
 static bool uefi, bios;
 
@@ -167,12 +184,17 @@ static int cmd_image(struct cli *cli)
         (void)fputs("ppn image: --name and --sha256 apply only to add and pull NAME, and are "
                     "ignored here\n",
                     stderr);
+    const char *node = argument != NULL ? cli->args[2] : NULL;
+    if (strcmp(verb, "share") == 0)
+        return share(cli, argument, node);
+    if (node != NULL)
+        return cli_usage(cli, "unexpected argument \"%s\"", node);
     if (strcmp(verb, "ls") == 0 || strcmp(verb, "list") == 0)
         return argument == NULL ? list(cli) : cli_usage(cli, "ls does not accept arguments");
     bool known = strcmp(verb, "add") == 0 || strcmp(verb, "rm") == 0 ||
                  strcmp(verb, "fetch") == 0 || strcmp(verb, "pull") == 0;
     if (!known)
-        return cli_usage(cli, "\"%s\" is not one of add, ls, rm, fetch, pull", verb);
+        return cli_usage(cli, "\"%s\" is not one of add, ls, rm, fetch, pull, share", verb);
     if (strcmp(verb, "pull") == 0)
         return cli_image_pull(cli, argument, request.name, request.sha256);
     if (argument == NULL)
@@ -196,6 +218,7 @@ static const struct cli_option options[] = {
      "the available images",
      .complete = "+"},
     {"fetch NAME", "copy an image from another machine to this one", .complete = "/v1/images"},
+    {"share NAME NODE", "allow a rented machine to download an image", .complete = "/v1/images"},
     {"rm NAME", "remove an image from this machine", .complete = "/v1/images"},
     {"--name NAME", "with add: name of the image (default: the file name without extensions)",
      .text = &request.name},
@@ -209,9 +232,9 @@ static const struct cli_option options[] = {
     {0}};
 
 CLI_COMMAND(cli_image, "image",
-            "ls | add FILE|URL [OPTION]... | pull [NAME] | fetch NAME | rm NAME",
+            "ls | add FILE|URL [OPTION]... | pull [NAME] | fetch NAME | share NAME NODE | rm NAME",
             "Lists, adds, downloads or removes VM images", .run = cmd_image, .options = options,
-            .arguments = {1, 2, "ls add pull fetch rm"},
+            .arguments = {1, 3, "ls add pull fetch share rm"},
             .examples = "ppn image pull debian-13\n"
                         "ppn image add shop.ova\n"
                         "ppn image add https://example.org/disk.raw.xz --name base\n");

@@ -5,6 +5,8 @@
 #include "api/api_request.h"
 #include "node/pool/flows.h"
 #include "daemon/api/serve_internal.h"
+#include "node/api/find.h"
+#include "node/api/set_shared.h"
 #include "node/images/images.h"
 #include "node/vms/own_vms.h"
 
@@ -420,3 +422,59 @@ static void serve_image_fetch(const struct node_call *call)
 
 const struct node_action node_action_image_fetch = {
     .no_vm = true, .star = NODE_STAR_IMAGE, .run = serve_image_fetch};
+
+/* ---- sharing ---- */
+
+struct sharing {
+    const struct node_flows *flows;
+    struct api_request *request; /* NULL: the asker left */
+    struct ppn_node_id member;
+};
+
+static void sharing_gone(void *context, struct api_request *)
+{
+    struct sharing *sharing = context;
+    sharing->request = NULL;
+}
+
+static void share(void *context, const struct node_image_found *image,
+                  const struct ppn_failure *failure)
+{
+    struct sharing *sharing = context;
+    char name[NODE_SHARED_NAME_MAX + 1];
+    json_auto_t *value =
+        image != NULL ? image_share_setting(&sharing->member, &image->hash, name) : NULL;
+
+    if (sharing->request != NULL && value != NULL)
+        node_serve_set_shared(sharing->flows->shared, sharing->request, name, value,
+                              NODE_SHARED_ALL);
+    else if (sharing->request != NULL)
+        api_reply_failure(sharing->request,
+                          image == NULL ? failure
+                                        : &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
+    free(sharing);
+}
+
+static const struct api_field share_fields[] = {
+    {API_NAME(struct api_who, text, "node"), .required = true}, API_FIELDS_END};
+
+static void serve_image_share(const struct node_call *call)
+{
+    struct node_member member;
+    if (!node_serve_member(call->flows, call->request, call->arguments, &member))
+        return;
+
+    struct sharing *sharing = node_call_allocate(call, sizeof(*sharing));
+    if (sharing == NULL)
+        return;
+
+    *sharing = (struct sharing){call->flows, call->request, member.id};
+    api_request_watch(call->request, &(struct api_watch){.context = sharing, .gone = sharing_gone});
+    node_images_resolve(call->flows->images, api_request_segment(call->request, 0), share, sharing);
+}
+
+const struct node_action node_action_image_share = {.no_vm = true,
+                                                    .star = NODE_STAR_IMAGE,
+                                                    .arguments_size = sizeof(struct api_who),
+                                                    .fields = share_fields,
+                                                    .run = serve_image_share};

@@ -14,6 +14,7 @@ struct request {
     TAILQ_ENTRY(request) link;
     struct node_exchange exchange;
     struct wire_image_want want;
+    bool allowed;
 };
 
 /* The chunk that the thread reads. */
@@ -28,6 +29,7 @@ struct reading {
 struct node_chunk_server {
     struct os_loop *loop;
     struct image_store *store;
+    struct image_shares *shares;
     struct os_worker *worker; /* created for the first request */
     struct os_closure next;
     TAILQ_HEAD(, request) requests; /* the oldest first */
@@ -80,7 +82,7 @@ static bool start_reading(struct node_chunk_server *server, struct request *requ
 {
     const struct wire_image_want *want = &request->want;
     const struct image *image = image_store_intact(server->store, &want->hash);
-    if (image == NULL || want->offset >= image->facts.file_bytes ||
+    if (!request->allowed || image == NULL || want->offset >= image->facts.file_bytes ||
         (server->worker == NULL &&
          os_worker_open(server->loop, 1, &server->worker, NULL) != PPN_OK))
         return false;
@@ -137,6 +139,7 @@ void node_chunk_server_frame(struct node_chunk_server *server, struct node_link 
         return;
     request->server = server;
     request->want = frame->image_want;
+    request->allowed = image_shares_allow(server->shares, node_link_peer(link), &request->want.hash);
     request->exchange = (struct node_exchange){
         .context = request, .on_frame = on_frame, .on_end = on_end, .on_drain = on_drain};
     if (node_exchange_accept(link, frame, &request->exchange, ppn_ns(0)) != PPN_OK) {
@@ -147,13 +150,15 @@ void node_chunk_server_frame(struct node_chunk_server *server, struct node_link 
     os_defer(server->loop, &server->next);
 }
 
-struct node_chunk_server *node_chunk_server_new(struct os_loop *loop, struct image_store *store)
+struct node_chunk_server *node_chunk_server_new(struct os_loop *loop, struct image_store *store,
+                                                struct image_shares *shares)
 {
     struct node_chunk_server *server = calloc(1, sizeof(*server));
     if (server == NULL)
         return NULL;
     server->loop = loop;
     server->store = store;
+    server->shares = shares;
     TAILQ_INIT(&server->requests);
     os_closure_init(&server->next, serve_next, server);
     return server;

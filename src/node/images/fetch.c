@@ -7,6 +7,7 @@
 #include "base/features.h"
 #include "base/step.h"
 #include "node/images/chunk_client.h"
+#include "node/images/image_shares.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
 
@@ -239,6 +240,13 @@ static void start_round(struct node_fetch *fetch)
     } else if (waits) {
         os_timer_after(&fetch->timer, ppn_ms(ROUND_PAUSE_MS));
     } else {
+        const struct node_pool *pool = fetches->pool;
+        if (failure.code == PPN_ERROR_NOT_FOUND &&
+            !image_shares_allow(fetches->shares, &pool->identity.id, &fetch->hash))
+            (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHARE_IMAGE, pool->name),
+                                "%s is rented, and the image is not shared with it; on one of "
+                                "your own machines: {next}",
+                                pool->name);
         if (failure.code == PPN_OK && image_store_by_hash(fetches->store, &fetch->hash) != NULL)
             (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(ADD_IMAGE),
                                 "the image is damaged, and no reachable machine has an intact "

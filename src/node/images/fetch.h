@@ -7,6 +7,7 @@
  *
  *   what goes wrong                                what happens
  *   no member is known to have it                  NOT_FOUND
+ *   it is not shared with this rented machine      NOT_FOUND
  *   a cut, or a restart of the member              another round
  *   no progress for NODE_FETCH_TIMEOUT_S          TIMEOUT
  *   no member has an intact file                   the failure of the last one
@@ -16,6 +17,7 @@
 #include "base/id.h"
 #include "image/image_store.h"
 
+struct image_shares;
 struct node_fetch;
 struct node_peers;
 struct node_pool;
@@ -38,6 +40,7 @@ struct node_fetches {
     struct node_pool *pool;
     struct node_peers *peers;
     struct node_transfers *transfers;
+    struct image_shares *shares;
     struct image_store *store;
     struct node_fetch *first; /* the oldest fetch */
 };

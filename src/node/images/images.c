@@ -23,7 +23,13 @@ struct node_images {
     struct node_chunk_server *chunks;
     struct node_image_pin *pins;
     struct image_scrub *scrub;
+    struct image_shares shares;
 };
+
+struct image_shares *node_images_shares(struct node_images *images)
+{
+    return &images->shares;
+}
 
 struct image_scrub *node_images_scrubber(struct node_images *images)
 {
@@ -82,14 +88,15 @@ static void send_list(struct node_images *images, struct node_link *link, uint32
 }
 
 /* The key of an image is its SHA-256. */
-static bool find_shared(void *context, const struct ppn_hash *key, char *path, size_t capacity)
+static enum ppn_error find_shared(void *context, const struct ppn_node_id *member,
+                                  const struct ppn_hash *key, char *path, size_t capacity)
 {
-    const struct node_images *images = context;
+    struct node_images *images = context;
     const struct image *image = image_store_intact(images->store, key);
     if (image == NULL || capacity <= IMAGE_PATH_MAX)
-        return false;
+        return PPN_ERROR_NOT_FOUND;
     image_store_path(images->store, image, path);
-    return true;
+    return image_shares_answer(&images->shares, member, key);
 }
 
 void node_images_frame(struct node_images *images, struct node_link *link,
@@ -258,6 +265,8 @@ enum ppn_error node_images_open(const struct node_images_config *config, struct 
     images->peers = config->peers;
     images->transfers = config->transfers;
     images->hooks = config->hooks;
+    images->shares.pool = pool;
+    images->shares.shared = config->shared;
     *out = images;
     char confine[OS_PROGRAM_MAX];
     os_process_helper("ppn-confine.so", PPN_HELPERS_FROM_SBIN, confine);
@@ -268,8 +277,9 @@ enum ppn_error node_images_open(const struct node_images_config *config, struct 
     images->fetches = (struct node_fetches){.pool = pool,
                                             .peers = config->peers,
                                             .transfers = config->transfers,
+                                            .shares = &images->shares,
                                             .store = images->store};
-    images->chunks = node_chunk_server_new(pool->loop, images->store);
+    images->chunks = node_chunk_server_new(pool->loop, images->store, &images->shares);
     images->scrub =
         image_scrub_open(&images->fetches, config->hooks.on_repair, config->hooks.context);
     if (images->chunks == NULL || images->scrub == NULL)

@@ -9,6 +9,7 @@
 #include "image/image_store.h"
 #include "node/images/fetch.h"
 #include "node/images/image_scrub.h"
+#include "node/images/image_shares.h"
 #include "node/images/images_survey.h"
 
 struct node_pool;
@@ -27,6 +28,7 @@ struct node_images_config {
     struct node_pool *pool;
     struct node_peers *peers;
     struct node_transfers *transfers;
+    struct node_shared *shared;
     struct node_images_hooks hooks;
 };
 
@@ -35,6 +37,7 @@ enum ppn_error node_images_open(const struct node_images_config *config,
 void node_images_close(struct node_images *images);
 struct image_store *node_images_store(struct node_images *images);
 struct image_scrub *node_images_scrubber(struct node_images *images);
+struct image_shares *node_images_shares(struct node_images *images);
 
 /* Files that are not tidied away while the others of the same VM still come (vm_files.h). */
 struct node_image_pin {

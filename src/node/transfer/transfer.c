@@ -123,10 +123,13 @@ static enum ppn_error take_pull(struct node_transfers *transfers, const struct p
     if (offer != NULL && ppn_node_id_equal(&offer->to, peer))
         return node_send_start(&transfers->jobs, key, peer, offer->path, fd, offer->limit,
                                offer->unreadable != NULL ? on_unreadable : NULL);
-    if (transfers->find != NULL &&
-        transfers->find(transfers->find_context, key, path, sizeof(path)))
-        return node_send_start(&transfers->jobs, key, peer, path, fd, UINT64_MAX, NULL);
-    return PPN_ERROR_NOT_FOUND;
+    if (transfers->find == NULL)
+        return PPN_ERROR_NOT_FOUND;
+
+    enum ppn_error error = transfers->find(transfers->find_context, peer, key, path, sizeof(path));
+    return error != PPN_OK
+               ? error
+               : node_send_start(&transfers->jobs, key, peer, path, fd, UINT64_MAX, NULL);
 }
 
 static enum ppn_error take_tunnel(struct node_transfers *transfers, const struct ppn_hash *key,

@@ -128,9 +128,10 @@ void node_transfers_frame(struct node_transfers *transfers, struct node_link *li
 /* Immediately ends all transfers and tunnels with a member that was revoked or has left. */
 void node_transfers_drop(struct node_transfers *transfers, const struct ppn_node_id *peer);
 
-/* Lets any member pull some files without an offer; the images use this. `find` gives the path for
- * a key, or returns false. A NULL `find` ends the sharing. */
-typedef bool node_transfer_find_fn(void *context, const struct ppn_hash *key, char *path,
-                                   size_t capacity);
+/* Lets members pull some files without an offer; the images use this. `find` gives the path for a
+ * key, or returns the refusal. After BUSY, the member asks again. A NULL `find` ends the sharing. */
+typedef enum ppn_error node_transfer_find_fn(void *context, const struct ppn_node_id *member,
+                                             const struct ppn_hash *key, char *path,
+                                             size_t capacity);
 void node_transfers_share(struct node_transfers *transfers, node_transfer_find_fn *find,
                           void *context);

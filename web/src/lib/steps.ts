@@ -189,6 +189,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "restore-separately": link("Open the trash", "settings", "trash"),
   "delete-from-trash": link("Open the trash", "settings", "trash"),
   "fetch-image": NONE,
+  "share-image": NONE,
   "list-images": link("See images", "settings", "images"),
   "add-image": link("Add an image", "settings", "images"),
   "add-image-url": link("Add an image", "settings", "images"),

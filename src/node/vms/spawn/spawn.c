@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "node/images/image_shares.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
@@ -18,6 +19,7 @@
 struct node_spawn {
     struct node_pool *pool;
     struct node_peers *peers;
+    struct image_shares *shares;
     struct node_spawn_hooks hooks;
     struct fleet *core;
     struct os_timer timer;
@@ -142,14 +144,17 @@ static void commit_row(struct node_spawn *spawn, const struct fleet_action *acti
     store_commit(spawn->pool->store, &batch, on_stored, ticket);
 }
 
-/* Adds this node's signed assignment for the target to the spec. */
-static struct ppn_slice sign_spec(const struct node_pool *pool, const struct fleet_action *action,
+/* Adds this node's signed assignment for the target to the spec, and lets the target download the
+ * VM's images. */
+static struct ppn_slice sign_spec(const struct node_spawn *spawn, const struct fleet_action *action,
                                   uint8_t bytes[static WIRE_SPEC_MAX])
 {
     static struct ppn_vm_spec spec;
+    const struct node_pool *pool = spawn->pool;
     struct ppn_writer writer = ppn_writer(bytes, WIRE_SPEC_MAX);
     enum ppn_error error = wire_spec_decode(action->message->spec, &spec);
     PPN_ASSERT(error == PPN_OK); /* it was encoded here */
+    image_shares_add_vm(spawn->shares, &action->node, &spec.config.demand, &pool->identity.id);
     struct node_assignment_about about = {&pool->network, &spec.id, spec.config.name,
                                           spec.config.group, &action->node};
     node_assignment_sign(&about, &pool->identity.id, action->message->attempt,
@@ -166,7 +171,7 @@ static void send_message(struct node_spawn *spawn, const struct fleet_action *ac
     struct wire_peer_frame frame = {.kind = WIRE_PEER_FLEET};
     struct fleet_msg message = *action->message;
     if (message.kind == FLEET_MSG_PREPARE)
-        message.spec = sign_spec(spawn->pool, action, spec);
+        message.spec = sign_spec(spawn, action, spec);
     if (ppn_node_id_equal(&action->node, &spawn->pool->identity.id)) {
         struct fleet_event event = {
             .kind = FLEET_EVENT_MESSAGE, .node = action->node, .message = &message};
@@ -311,6 +316,7 @@ enum ppn_error node_spawn_open(const struct node_spawn_config *config, struct no
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     spawn->pool = pool;
     spawn->peers = config->peers;
+    spawn->shares = config->shares;
     spawn->hooks = config->hooks;
     spawn->queue_end = &spawn->queue;
     spawn->core = fleet_init(&core, os_now(pool->loop), os_random_u64());

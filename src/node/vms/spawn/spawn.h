@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "fleet/fleet.h"
 
+struct image_shares;
 struct node_peers;
 struct node_pool;
 struct node_spawn;
@@ -25,6 +26,7 @@ struct node_spawn_hooks {
 struct node_spawn_config {
     struct node_pool *pool;
     struct node_peers *peers;
+    struct image_shares *shares;
     struct node_spawn_hooks hooks;
 };
 
