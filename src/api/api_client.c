@@ -135,8 +135,8 @@ static size_t on_upload(char *bytes, size_t one, size_t count, void *context)
     uint64_t left = transfer->call->upload_bytes - transfer->sent; /* the file may go on */
     ssize_t got;
     do
-        got = scratch_read(transfer->call->upload_fd, bytes,
-                           left < one * count ? left : one * count);
+        got =
+            scratch_read(transfer->call->upload_fd, bytes, left < one * count ? left : one * count);
     while (got < 0 && errno == EINTR);
     if (got < 0)
         return CURL_READFUNC_ABORT;

@@ -617,8 +617,8 @@ static void on_loaded(void *context, const struct ppn_failure *cause)
 }
 
 /* A rented machine could read an ISO through the guest of a VM that it requested. */
-static enum ppn_error check_cds_shared(const struct node_call *call, const struct ppn_demand *wanted,
-                                       struct ppn_failure *failure)
+static enum ppn_error check_cds_shared(const struct node_call *call,
+                                       const struct ppn_demand *wanted, struct ppn_failure *failure)
 {
     const struct node_pool *pool = call->flows->pool;
     char scratch[PPN_FINGERPRINT_TEXT];

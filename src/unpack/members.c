@@ -92,9 +92,10 @@ enum ppn_error unpack_members(int fd, unpack_sink *sink, struct ppn_failure *fai
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     (void)archive_read_support_format_tar(archive);
     (void)lseek(fd, 0, SEEK_SET);
-    enum ppn_error error = archive_read_open2(archive, &input, NULL, read_input, skip_input, NULL) == ARCHIVE_OK
-                               ? walk(archive, file_bytes, sink, failure)
-                               : broken(archive, failure);
+    enum ppn_error error =
+        archive_read_open2(archive, &input, NULL, read_input, skip_input, NULL) == ARCHIVE_OK
+            ? walk(archive, file_bytes, sink, failure)
+            : broken(archive, failure);
     (void)archive_read_free(archive);
     return error;
 }

@@ -74,7 +74,7 @@ static char **make_environment(char *preload)
     while (environ[ours] != NULL)
         ours++;
 
-    char **environment = calloc(ours + 3, sizeof(char *));
+    char **environment = (char **)calloc(ours + 3, sizeof(char *));
     if (environment == NULL)
         return NULL;
 
@@ -93,7 +93,8 @@ static _Noreturn void execute(const struct disk_helper *helper, int program, boo
     char *const *argv = (char *const *)helper->argv;
     (void)snprintf(preload, sizeof(preload), "LD_PRELOAD=/proc/self/fd/%d", program);
     char **environment = make_environment(qemu ? preload : NULL);
-    if (environment == NULL || !set_descriptors(helper, qemu ? program : -1) || !set_limits(helper)) {
+    if (environment == NULL || !set_descriptors(helper, qemu ? program : -1) ||
+        !set_limits(helper)) {
         (void)dprintf(STDERR_FILENO, "cannot drop the privileges of %s: %s", argv[0],
                       strerror(errno));
         _exit(1);

@@ -139,7 +139,8 @@ void node_chunk_server_frame(struct node_chunk_server *server, struct node_link 
         return;
     request->server = server;
     request->want = frame->image_want;
-    request->allowed = image_shares_allow(server->shares, node_link_peer(link), &request->want.hash);
+    request->allowed =
+        image_shares_allow(server->shares, node_link_peer(link), &request->want.hash);
     request->exchange = (struct node_exchange){
         .context = request, .on_frame = on_frame, .on_end = on_end, .on_drain = on_drain};
     if (node_exchange_accept(link, frame, &request->exchange, ppn_ns(0)) != PPN_OK) {

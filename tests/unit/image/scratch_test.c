@@ -21,7 +21,7 @@ static int new_scratch(void)
 /* Sizes around the edges of a block are the most likely. */
 static size_t random_size(unsigned *seed)
 {
-    static const size_t limits[] = {1, 3, BLOCK, 20 * BLOCK};
+    static const size_t limits[] = {1, 3, BLOCK, (size_t)20 * BLOCK};
     return (size_t)(rand_r(seed) % 3) * BLOCK + (size_t)rand_r(seed) % limits[rand_r(seed) % 4];
 }
 
@@ -81,5 +81,5 @@ Test(scratch, gaps_use_no_space)
 
     cr_assert_eq(scratch_write(fd, UINT64_C(1) << 33, "x", 1), 0);
     cr_assert_eq(fstat(fd, &about), 0);
-    cr_assert_lt(about.st_blocks * 512, 4 * FILE_MAX);
+    cr_assert_lt(about.st_blocks * 512, (blkcnt_t)4 * FILE_MAX);
 }
