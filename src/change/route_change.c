@@ -483,13 +483,17 @@ static bool approves_lan(const struct ppn_vm_config *old, const struct ppn_vm_ch
 }
 
 /* Likewise, a request approves a VLAN only if it adds the interface or sets the VLAN. A seed
- * therefore keeps its VLAN when the interface is removed, as it may still name the address. */
+ * therefore keeps its VLAN when the interface is removed, as it may still name the address. A
+ * request that repeats the unset rule for tags approves nothing, because a forger can unset it. */
 static unsigned lan_approvals(const struct ppn_vm_config *old, const struct ppn_vm_change *change,
                               const struct ppn_demand *next)
 {
     bool sets_vlan = next->lan && (!old->demand.lan || gives(change, "vlan"));
+    bool sets_tags =
+        (sets_vlan || gives(change, "vlan_tags")) && next->vlan_tags != PPN_VLAN_TAGS_UNSET;
 
-    return (approves_lan(old, change) ? VM_APPROVES_MAC : 0U) | (sets_vlan ? VM_APPROVES_VLAN : 0U);
+    return (approves_lan(old, change) ? VM_APPROVES_MAC : 0U) |
+           (sets_vlan ? VM_APPROVES_VLAN : 0U) | (sets_tags ? VM_APPROVES_TAGS : 0U);
 }
 
 /* A sealed VM's record may come from its replica's machine, which could have set `mac` or

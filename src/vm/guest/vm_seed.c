@@ -437,15 +437,19 @@ enum ppn_error vm_seed_build(const struct vm_seed *seed, uint8_t *image)
                                     : ppn_slice(empty, strlen(empty));
         char vlan[VM_SEED_VLAN_TEXT];
         vm_seed_vlan_text(seed->address.lan_vlan, vlan);
-        struct vm_fat_file files[] = {
+        struct vm_fat_file files[VM_FAT_FILES_MAX] = {
             {"meta-data", ppn_slice(meta, strlen(meta))},
             {"user-data", user},
             {"vendor-data", ppn_slice(vendor, strlen(vendor))},
             {"network-config", ppn_slice(net, strlen(net))},
-            {VM_SEED_VLAN_FILE, ppn_slice(vlan, strlen(vlan))},
         };
-        uint32_t count = sizeof(files) / sizeof(files[0]);
-        error = vm_fat_build(image, "CIDATA", files, vlan[0] != '\0' ? count : count - 1);
+        uint32_t count = 4;
+        if (vlan[0] != '\0')
+            files[count++] = (struct vm_fat_file){VM_SEED_VLAN_FILE, ppn_slice(vlan, strlen(vlan))};
+        if (seed->drops_tags)
+            files[count++] = (struct vm_fat_file){
+                VM_SEED_TAGS_FILE, ppn_slice(VM_SEED_TAGS_DROP, strlen(VM_SEED_TAGS_DROP))};
+        error = vm_fat_build(image, "CIDATA", files, count);
     }
     if (!error && spec->config.demand.firmware == PPN_FIRMWARE_UEFI)
         error = vm_fat_set_loader(image, vm_uefi_fallback_loader());

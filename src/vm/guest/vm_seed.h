@@ -24,6 +24,7 @@ struct vm_seed {
     const uint8_t *login_secret;    /* vm_login.h */
     struct vm_address address;      /* not set: no network card */
     bool copied;                    /* its disk was another VM's: a clone or an import */
+    bool drops_tags;                /* its LAN interface drops the guest's own VLAN tags */
     const char *zone;               /* from os_zone_name; NULL: the guest keeps its own */
 };
 

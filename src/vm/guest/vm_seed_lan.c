@@ -83,6 +83,12 @@ bool vm_seed_allows_vlan(struct ppn_slice image, uint16_t vlan)
     return vm_fat_list(image, &seed) == PPN_OK && equals(find(&seed, VM_SEED_VLAN_FILE), text);
 }
 
+bool vm_seed_drops_tags(struct ppn_slice image)
+{
+    struct vm_fat_listing seed;
+    return vm_fat_list(image, &seed) == PPN_OK && find(&seed, VM_SEED_TAGS_FILE) != NULL;
+}
+
 /* Replaces the part that contains `mark`, or else appends. The guest names its copies of the parts by
  * their positions, so those must not shift. */
 static bool put_part(json_t *parts, const char *mark, json_t *part)
@@ -131,12 +137,13 @@ static bool put_file(struct vm_fat_listing *seed, const char *name, const char *
     return true;
 }
 
-/* Replaces the approvals of the MAC address and of the VLAN. NULL keeps the present one. */
+/* Replaces the approvals of the MAC address, the VLAN and the tags. NULL keeps the present one. */
 static enum ppn_error build(struct vm_fat_listing *seed, const char *mac, const char *vlan,
-                            uint8_t *image)
+                            const char *tags, uint8_t *image)
 {
     if ((mac != NULL && !put_file(seed, APPROVAL_FILE, mac)) ||
-        (vlan != NULL && !put_file(seed, VM_SEED_VLAN_FILE, vlan)))
+        (vlan != NULL && !put_file(seed, VM_SEED_VLAN_FILE, vlan)) ||
+        (tags != NULL && !put_file(seed, VM_SEED_TAGS_FILE, tags)))
         return PPN_ERROR_INVALID;
     return vm_fat_build(image, "CIDATA", seed->files, seed->count);
 }
@@ -160,6 +167,8 @@ enum ppn_error vm_seed_update_lan(struct ppn_slice old, const struct vm_seed_lan
     char id[VM_SEED_VLAN_TEXT];
     vm_seed_vlan_text(lan->vlan, id);
     const char *vlan = lan->sets_vlan && !equals(find(&seed, VM_SEED_VLAN_FILE), id) ? id : NULL;
+    const char *rule = lan->drops_tags ? VM_SEED_TAGS_DROP : "";
+    const char *tags = lan->sets_tags && !equals(find(&seed, VM_SEED_TAGS_FILE), rule) ? rule : NULL;
 
     bool current = configures(network, mac);
     bool allowed = !lan->sealed || mac[0] == '\0' || strcmp(mac, approved) == 0 ||
@@ -167,9 +176,9 @@ enum ppn_error vm_seed_update_lan(struct ppn_slice old, const struct vm_seed_lan
     const char *next = strcmp(mac, approved) != 0 ? approved : "";
     if (current || !allowed) {
         memcpy(image, old.data, old.size);
-        if (!lan->has_approved && vlan == NULL)
+        if (!lan->has_approved && vlan == NULL && tags == NULL)
             return PPN_OK;
-        return build(&seed, lan->has_approved ? next : NULL, vlan, image);
+        return build(&seed, lan->has_approved ? next : NULL, vlan, tags, image);
     }
 
     /* As in a clone, the guest identifies itself to DHCP by its MAC address. */
@@ -181,7 +190,7 @@ enum ppn_error vm_seed_update_lan(struct ppn_slice old, const struct vm_seed_lan
 
     vendor->bytes = ppn_slice(json_string_value(scripts), json_string_length(scripts));
     network->bytes = ppn_slice(settings, strlen(settings));
-    error = build(&seed, next, vlan, image);
+    error = build(&seed, next, vlan, tags, image);
     free(settings);
     return error;
 }

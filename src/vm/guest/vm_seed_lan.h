@@ -6,7 +6,8 @@
  *
  * A sealed VM starts only with a MAC address that its seed names, because its record can be forged
  * and its seed cannot. So a new address enters such a seed only through `approved`. The same
- * holds for the VLAN, of which the seed names only the one for the next start. */
+ * holds for the VLAN, of which the seed names only the one for the next start, and for passing
+ * the guest's own VLAN tags. */
 
 #include <jansson.h>
 
@@ -21,6 +22,7 @@ struct vm_seed_lan {
     uint8_t approved[PPN_MAC_SIZE];
     bool sets_vlan;
     uint16_t vlan;
+    bool sets_tags, drops_tags;
 };
 
 /* Fills `image` (VM_FAT_BYTES), which equals `old` if there is nothing to update. An update drops
@@ -33,6 +35,11 @@ bool vm_seed_allows_lan(struct ppn_slice image, const struct vm_address *address
 
 /* Whether the guest may start on this VLAN, or on the untagged LAN if it is 0. */
 bool vm_seed_allows_vlan(struct ppn_slice image, uint16_t vlan);
+
+/* Whether the guest's own VLAN tags must be dropped. The seeds of older releases do not say so. */
+bool vm_seed_drops_tags(struct ppn_slice image);
+#define VM_SEED_TAGS_FILE "ppn-tags"
+#define VM_SEED_TAGS_DROP "drop"
 
 /* Only the seed of a VM on a VLAN has this file, which holds the ID in decimal. */
 #define VM_SEED_VLAN_FILE "ppn-vlan"

@@ -57,6 +57,12 @@ static enum ppn_error check_lan(const struct vm_launch *launch, struct ppn_failu
         error = ppn_fail(failure, PPN_ERROR_CORRUPT,
                          "its VLAN was changed without its key; set it again with --vlan or "
                          "--no-vlan");
+    /* The seed's job has corrected the record, unless it could not read or write the seed. */
+    if (error == PPN_OK && launch->incoming_cpu == NULL &&
+        ppn_demand_passes_tags(&record->config.demand) && vm_seed_drops_tags(ppn_slice(seed, size)))
+        error = ppn_fail(failure, PPN_ERROR_CORRUPT,
+                         "its VLAN tags were allowed without its key; set them again with --vlan "
+                         "all or --no-vlan");
 
     sodium_memzero(seed, VM_SEED_CLEAR_BYTES);
     free(seed);
@@ -192,6 +198,7 @@ enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *re
                            .login_secret = secret,
                            .address = record->status.address,
                            .copied = copied,
+                           .drops_tags = record->config.demand.vlan_tags == PPN_VLAN_TAGS_DROP,
                            .zone = os_zone_name()};
     enum ppn_error error = vm_host_login_secret(host, record, secret, failure);
     if (error != PPN_OK)

@@ -38,7 +38,9 @@ void vm_seed_job_begin(struct vm_seed_job *job, struct vm_instance *instance)
         .sealed = sealed,
         .has_approved = (instance->lan_approvals & VM_APPROVES_MAC) != 0,
         .sets_vlan = !sealed || (instance->lan_approvals & VM_APPROVES_VLAN) != 0,
-        .vlan = record->config.demand.vlan};
+        .vlan = record->config.demand.vlan,
+        .sets_tags = !sealed || (instance->lan_approvals & VM_APPROVES_TAGS) != 0,
+        .drops_tags = record->config.demand.vlan_tags == PPN_VLAN_TAGS_DROP};
     ppn_vm_lan_mac(&record->id, &record->config.demand, job->lan.approved);
     job->approvals = instance->lan_approvals;
     instance->lan_approvals = 0;
@@ -74,6 +76,7 @@ static enum ppn_error update(struct vm_seed_job *job, const char *path, struct p
     enum ppn_error error = renew(job, file, buffers->updated);
     if (error != PPN_OK)
         return ppn_fail(&job->failure, error, "%s: %s", path, ppn_error_text(error));
+    job->drops_tags = vm_seed_drops_tags(ppn_slice(buffers->updated, VM_FAT_BYTES));
     if (memcmp(file.data, buffers->updated, VM_FAT_BYTES) == 0)
         return PPN_OK;
 
@@ -103,9 +106,25 @@ void vm_seed_job_run(struct vm_seed_job *job, const char *directory)
     free(file);
 }
 
+static void correct_tags(const struct vm_seed_job *job, struct vm_instance *instance)
+{
+    struct ppn_vm_config *config = &instance->vm.record.config;
+    if (!job->lan.sealed || !job->drops_tags || !ppn_demand_passes_tags(&config->demand) ||
+        instance->vm.process != VM_PROCESS_LAUNCHING ||
+        (instance->lan_approvals & VM_APPROVES_TAGS) != 0)
+        return;
+
+    ppn_log(PPN_LOG_WARN, "vm-seed", "vm=%s text=\"its VLAN tags are dropped, as its seed says\"",
+            config->name);
+    config->demand.vlan_tags = PPN_VLAN_TAGS_DROP;
+    instance->pending |= 1U << VM_UPDATE_PERSIST | 1U << VM_UPDATE_PUBLISH;
+}
+
 void vm_seed_job_end(struct vm_seed_job *job, struct vm_instance *instance)
 {
     sodium_memzero(&job->key, sizeof(job->key));
+    if (instance != NULL)
+        correct_tags(job, instance);
     if (!job->due || instance == NULL)
         return;
 

@@ -11,7 +11,9 @@
  *   a failover or a move before a start   the new machine updates the seed at the start
  *   the disk is full, or no key is here   it is retried at each start. Until then the guest keeps
  *                                         its old settings, and a sealed VM with a new MAC address
- *                                         or VLAN does not start */
+ *                                         or VLAN does not start
+ *   a sealed VM's record passes tags      the record is corrected at the start. Refusing it would
+ *   that its seed drops                   stop a VM that has only been on an older machine */
 
 #include "encryption/keys/core/vm_key.h"
 #include "vm/guest/vm_seed_lan.h"
@@ -21,6 +23,7 @@ struct vm_instance;
 
 struct vm_seed_job {
     bool due, encrypted, uefi;
+    bool drops_tags; /* what the seed says after the job */
     uint8_t approvals;
     struct vm_key key;
     struct vm_seed_lan lan;
@@ -28,7 +31,7 @@ struct vm_seed_job {
 };
 
 /* The parts of a config's LAN interface that a request with a console's authority has set. */
-enum vm_lan_approval { VM_APPROVES_MAC = 1, VM_APPROVES_VLAN = 2 };
+enum vm_lan_approval { VM_APPROVES_MAC = 1, VM_APPROVES_VLAN = 2, VM_APPROVES_TAGS = 4 };
 
 /* Like vm_host_change, and records the approvals in the seed. */
 enum ppn_error vm_host_change_lan(struct vm_host *host, const struct ppn_request_id *id,

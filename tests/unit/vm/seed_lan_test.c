@@ -89,6 +89,26 @@ Test(seed_lan, only_an_approval_changes_the_vlan)
     cr_expect(update(one, NULL) && allows_vlan(0) && !allows_vlan(30));
 }
 
+static bool drops_tags(void)
+{
+    return vm_seed_drops_tags(ppn_slice(seed, sizeof(seed)));
+}
+
+Test(seed_lan, only_an_approval_changes_the_rule_for_tags, .init = build)
+{
+    static const char one[] = "02:00:00:00:00:01", two[] = "02:00:00:00:00:02";
+    lan.sets_tags = lan.drops_tags = lan.sets_vlan = true;
+    lan.vlan = 20;
+    cr_expect(!drops_tags() && update(one, one) && drops_tags() && !update(one, NULL));
+
+    lan.sets_tags = lan.drops_tags = false;
+    cr_expect(update(one, two) && drops_tags() && allows_vlan(20), "all approvals fit");
+    cr_expect(update(two, NULL) && drops_tags());
+
+    lan.sets_tags = true;
+    cr_expect(update(two, NULL) && !drops_tags() && allows_vlan(20));
+}
+
 Test(seed_lan, the_seed_depends_only_on_the_last_change, .init = build)
 {
     static uint8_t first[VM_FAT_BYTES];

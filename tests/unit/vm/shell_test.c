@@ -254,7 +254,7 @@ static const struct vm_address seven_two = {
 
 static json_t *part(const struct ppn_vm_spec *value, enum vm_seed_part which)
 {
-    struct vm_seed seed = {value, login_secret, seven_two, false, NULL};
+    struct vm_seed seed = {value, login_secret, seven_two, false, false, NULL};
     char *text = vm_seed_text(&seed, which);
     cr_assert_not_null(text);
     const char *json = text[0] == '#' ? strchr(text, '\n') + 1 : text;
@@ -344,7 +344,7 @@ Test(seed, root_gets_a_login_only_if_it_is_the_user)
 /* The default route comes from the LAN's router. */
 Test(seed, a_card_on_the_lan)
 {
-    struct vm_seed seed = {spec(), login_secret, seven_two, false, NULL};
+    struct vm_seed seed = {spec(), login_secret, seven_two, false, false, NULL};
     seed.address.lan_mac[0] = 2;
     char *text = vm_seed_text(&seed, VM_SEED_NETWORK);
     cr_assert_not_null(text);
@@ -383,7 +383,8 @@ Test(seed, largest_one_fits)
 {
     static uint8_t image[VM_FAT_BYTES];
     struct ppn_vm_spec *value = spec();
-    struct vm_seed seed = {value, login_secret, seven_two, false, "America/Argentina/Rio_Gallegos"};
+    static const char zone[] = "America/Argentina/Rio_Gallegos";
+    struct vm_seed seed = {value, login_secret, seven_two, false, true, zone};
     char key[PPN_SSH_KEY_TEXT_MAX + 1];
     memset(key, '"', sizeof(key)); /* the worst for JSON */
     key[PPN_SSH_KEY_TEXT_MAX] = 0;
