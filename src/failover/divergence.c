@@ -17,7 +17,13 @@
 #include "vm/host/vm_aside.h"
 #include "vm/host/vm_host.h"
 
-enum { CHECK_S = 5, SOON_MS = 500, ASK_AGAIN_S = 600, FOLLOW_MS = 24 * 3600 * 1000 };
+enum {
+    CHECK_S = 5,
+    SOON_MS = 500,
+    ASK_AGAIN_S = 600,
+    MEMBERS_TIMEOUT_S = 600, /* for those that are down, from the daemon's start */
+    FOLLOW_MS = 24 * 3600 * 1000
+};
 
 void node_divergence_confirm(const struct node_flows *flows, const struct ppn_vm_info *old)
 {
@@ -168,6 +174,13 @@ static bool was_written_later(const struct node_flows *flows, const struct ppn_v
     return !was_fenced && vm_host_found_written(flows->host, &old->id) > taken_unix_ms;
 }
 
+/* Notes that the disk's time has been compared with that of the failover that left it here. */
+static void note_compared(const struct node_flows *flows, const struct ppn_vm_info *old)
+{
+    if (vm_host_found_written(flows->host, &old->id) != 0)
+        vm_host_set_accounted(flows->host, &old->id);
+}
+
 /* If the VM has changed owner again, only the task still has the time of the failover. */
 static void evaluate_by_task(const struct node_flows *flows, const struct ppn_vm_info *old,
                              const json_t *task)
@@ -188,13 +201,16 @@ static void check_task(struct node_divergence *divergence, const json_t *task)
         return;
 
     bool has_disk = vm_host_find(flows->host, &id, &old) && taken_by(flows->pool, &old) != NULL;
-    if (!json_is_true(json_object_get(task, "finished")) &&
-        (has_disk || is_followed(flows->pool, node_owner_of(flows->pool, &id))))
+    bool running = !json_is_true(json_object_get(task, "finished"));
+    divergence->incomplete |= running && has_disk;
+    if (running && (has_disk || is_followed(flows->pool, node_owner_of(flows->pool, &id))))
         divergence->ask_at = ppn_after(os_now(flows->pool->loop), ppn_seconds(CHECK_S));
 
     record_verdict(flows, task);
-    if (has_disk && result_epoch(task) == ppn_vm_epoch(&old.ownership) + 1)
+    if (has_disk && result_epoch(task) == ppn_vm_epoch(&old.ownership) + 1) {
         evaluate_by_task(flows, &old, task);
+        note_compared(flows, &old);
+    }
 }
 
 /* A disk that was set aside has lost its VM's id and epoch, but has the same name, and the same
@@ -217,6 +233,8 @@ static const json_t *last_takeover(const json_t *tasks, const struct ppn_vm_info
     return last;
 }
 
+/* A later failover says nothing about the disk. Only one that began the VM's second epoch is
+ * certainly not a later one. */
 static void check_asides(const struct node_flows *flows, const json_t *tasks)
 {
     static struct ppn_vm_info infos[PPN_VMS_MAX];
@@ -225,6 +243,8 @@ static void check_asides(const struct node_flows *flows, const json_t *tasks)
         const json_t *task = is_aside(flows->pool, old) ? last_takeover(tasks, old) : NULL;
         if (task != NULL)
             evaluate_by_task(flows, old, task);
+        if (result_epoch(task) == 2)
+            note_compared(flows, old);
     }
 }
 
@@ -233,6 +253,7 @@ static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *an
     struct node_divergence *divergence = context;
     const struct node_pool *pool = divergence->flows->pool;
     const json_t *tasks = json_object_get(answer, "tasks");
+    divergence->incomplete |= answer == NULL;
     if (answer == NULL && node_member_alive(pool, member))
         divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(CHECK_S));
     for (size_t i = 0; i < json_array_size(tasks); i++)
@@ -251,6 +272,24 @@ static uint64_t digest_of(const void *id, size_t size)
     return ppn_hash64((struct ppn_hash_key){}, ppn_slice(id, size));
 }
 
+/* Keeps the old disks for which the last survey has found no failover to compare with. */
+static void keep_unaccounted(const struct node_divergence *divergence)
+{
+    static struct ppn_vm_info infos[PPN_VMS_MAX];
+    const struct node_flows *flows = divergence->flows;
+    const struct node_pool *pool = flows->pool;
+    if (divergence->incomplete &&
+        !ppn_due(ppn_after(pool->started, ppn_seconds(MEMBERS_TIMEOUT_S)), os_now(pool->loop)))
+        return;
+
+    uint32_t count = vm_host_list(flows->host, infos, PPN_VMS_MAX);
+    for (const struct ppn_vm_info *old = infos; old < infos + count; old++) {
+        const struct ppn_ownership_record *record = taken_by(pool, old);
+        if ((record != NULL || is_aside(pool, old)) && !vm_host_is_accounted(flows->host, &old->id))
+            node_divergence_confirm(flows, old);
+    }
+}
+
 /* The VM may have moved on since its failover, so any member may have the verdict. */
 static void ask_for_verdicts(struct node_divergence *divergence, uint64_t digest)
 {
@@ -258,11 +297,15 @@ static void ask_for_verdicts(struct node_divergence *divergence, uint64_t digest
     struct node_member member;
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
         digest += node_member_alive(pool, &member.id) ? digest_of(&member.id, PPN_ID_SIZE) : 0;
-    if (divergence->survey != NULL ||
-        (digest == divergence->asked && !ppn_due(divergence->ask_at, os_now(pool->loop))))
+    if (divergence->survey != NULL)
+        return;
+    if (digest == divergence->asked)
+        keep_unaccounted(divergence);
+    if (digest == divergence->asked && !ppn_due(divergence->ask_at, os_now(pool->loop)))
         return;
 
     divergence->asked = digest;
+    divergence->incomplete = false;
     divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(ASK_AGAIN_S));
     divergence->survey =
         node_survey_begin(&(struct node_survey_config){.flows = divergence->flows,
@@ -285,8 +328,13 @@ static bool check_trashed(const struct node_flows *flows, const struct ppn_vm_in
              (ran || was_written_later(flows, old, record, record->granted_unix_ms) ||
               node_interruption_recorded(flows->pool, &old->id, ppn_vm_epoch(&old->ownership) + 1)))
         node_divergence_confirm(flows, old);
-    else
+    else {
+        /* With --sync the verdict matters too, and an older release left it only in the task. */
+        if (record != NULL && record->epoch <= ppn_vm_epoch(&old->ownership) + 1 &&
+            !old->config.protection.sync)
+            note_compared(flows, old);
         return record != NULL || is_aside(flows->pool, old);
+    }
     return false;
 }
 

@@ -11,6 +11,7 @@
  *   a user overrode its lease with `ppn thaw`
  *   the verdict was "interrupted"                                 see node/vms/interruptions.h
  *   the verdict was "in-step", but it had no lease (POSSIBLE)
+ *   an older release ran its guest, and the failover's time or the disk's time is unknown
  *
  * Only the third compares the clocks of two machines, and a wrong clock cannot cancel the others.
  *
@@ -26,7 +27,9 @@
  *     or has erased the task
  *   it cannot sign that record        the member that granted the takeover asks it, and signs
  *   nobody has signed it              all members are asked for their tasks
- *   the VM has changed owner again    the failover's time comes from its task */
+ *   the VM has changed owner again    the failover's time comes from its task
+ *   no member has that task           the disk is kept, unless it is accounted for. Members that
+ *                                     are down get ten minutes, and trash ages only by the hour */
 
 #include "base/vm.h"
 #include "os/os_loop.h"
@@ -41,6 +44,7 @@ struct node_divergence {
     struct node_survey *survey;
     uint64_t asked; /* a digest of the old disks and the members at the last survey */
     struct ppn_instant ask_at;
+    bool incomplete; /* a member or a task has yet to give its answer to the last survey */
 };
 
 /* The struct must not move until it is closed. */

@@ -60,9 +60,14 @@ bool node_unconfirmed_runs_review(const struct node_flows *flows, const struct p
 
     if (contact == OUT_OF_CONTACT && runs_unfenced(flows, info))
         vm_host_set_unconfirmed(flows->host, &info->id, true);
-    if (contact != IN_CONTACT || !vm_host_ran_unconfirmed(flows->host, &info->id) ||
+    bool ran = vm_host_ran_unconfirmed(flows->host, &info->id);
+    if (contact != IN_CONTACT || (!ran && vm_host_is_accounted(flows->host, &info->id)) ||
         node_ownership_judge(flows->ownership, &info->id, &info->config, &info->ownership) !=
             OWNERSHIP_MAY_RUN)
+        return true;
+
+    vm_host_set_accounted(flows->host, &info->id);
+    if (!ran)
         return true;
 
     if (has_target &&

@@ -11,7 +11,10 @@
  *                              and the VM may still run here.
  *
  * A machine that simply dies is therefore CONFIRMED. If the note cannot be written, the disk's time
- * is the only evidence after a power cut (divergence.h). */
+ * is the only evidence after a power cut (divergence.h).
+ *
+ * An older release writes no note, so a missing one proves nothing until the VM is *accounted* for:
+ * it has been found to belong here, while this node was in contact. */
 
 #include "base/vm.h"
 

@@ -78,6 +78,8 @@ struct vm_record {
     /* The epoch in which its guest ran while the pool may have failed it over or removed it, or 0.
      * It counts only in that epoch, so a replica or a move does not pass it on. */
     uint64_t unconfirmed_epoch;
+    /* The epoch in which no such run can have gone unnoticed, or 0. Older releases noticed none. */
+    uint64_t accounted_epoch;
 };
 
 /* Turns a copy of a VM's record into the record of a new entry in the trash. */

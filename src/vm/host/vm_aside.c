@@ -33,13 +33,22 @@ struct ppn_request_id vm_aside_id(const struct ppn_request_id *id,
     return aside;
 }
 
+/* No guest has ever run on an entry of the trash that was made from a replica. */
+static bool is_accounted(const struct vm_record *record)
+{
+    return record->accounted_epoch == ppn_vm_epoch(&record->ownership) ||
+           !ppn_node_id_is_zero(&record->replica_source);
+}
+
 void vm_aside_record(struct vm_record *record, const struct ppn_request_id *folder)
 {
     struct ppn_request_id aside = vm_aside_id(&record->id, &record->ownership);
     if (!ppn_request_id_equal(&aside, folder))
         return;
+    bool accounted = is_accounted(record);
     record->id = aside;
     record->ownership = (struct ppn_vm_ownership){.standing = PPN_STANDING_SUPERSEDED};
+    record->accounted_epoch = accounted ? ppn_vm_epoch(&record->ownership) : 0;
     record->config.demand.lan = false;
     record->config.demand.vlan = 0;
     memset(record->config.demand.mac, 0, sizeof(record->config.demand.mac));
@@ -119,6 +128,25 @@ void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *
         return;
 
     instance->vm.record.unconfirmed_epoch = ran ? ppn_vm_epoch(&instance->vm.record.ownership) : 0;
+    instance->pending |= 1u << VM_UPDATE_PERSIST;
+    vm_instance_continue(instance);
+}
+
+bool vm_host_is_accounted(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance != NULL && is_accounted(&instance->vm.record);
+}
+
+void vm_host_set_accounted(struct vm_host *host, const struct ppn_request_id *id)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (instance == NULL || is_accounted(&instance->vm.record))
+        return;
+
+    instance->vm.record.accounted_epoch = ppn_vm_epoch(&instance->vm.record.ownership);
+    if (!vm_is_old_disk(&instance->vm.record))
+        return;
     instance->pending |= 1u << VM_UPDATE_PERSIST;
     vm_instance_continue(instance);
 }

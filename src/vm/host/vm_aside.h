@@ -33,6 +33,11 @@ void vm_host_set_divergence(struct vm_host *host, const struct ppn_request_id *i
 bool vm_host_ran_unconfirmed(const struct vm_host *host, const struct ppn_request_id *id);
 void vm_host_set_unconfirmed(struct vm_host *host, const struct ppn_request_id *id, bool ran);
 
+/* Whether this node can tell if the guest ran after a failover. A VM that is not in the trash stores
+ * this with its next write, because losing it only keeps a disk for longer. */
+bool vm_host_is_accounted(const struct vm_host *host, const struct ppn_request_id *id);
+void vm_host_set_accounted(struct vm_host *host, const struct ppn_request_id *id);
+
 /* When the disk in this folder was last written, not counting the writes of a replica that has
  * reused it. Returns 0 if that is unknown. */
 int64_t vm_last_written(const char *directory, const struct vm_record *record);

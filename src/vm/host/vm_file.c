@@ -59,6 +59,8 @@ static const struct ppn_field rows[] = {
     {RECORD(replica_source, "replica_source", BYTES), .flags = ADDED | PPN_FIELD_RARE},
     {RECORD(unconfirmed_epoch, "unconfirmed_epoch", NUMBER), .flags = ADDED | PPN_FIELD_RARE,
      .max = INT64_MAX},
+    {RECORD(accounted_epoch, "accounted_epoch", NUMBER), .flags = ADDED | PPN_FIELD_RARE,
+     .max = INT64_MAX},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};
 

@@ -561,6 +561,7 @@ struct vm_instance *vm_instance_add(struct vm_host *host, const struct vm_record
     instance->host = host;
     instance->directory_fd = -1;
     vm_init(&instance->vm, &config, record);
+    instance->vm.record.accounted_epoch = ppn_vm_epoch(&record->ownership);
     instance->balloon.announced = record->status.balloon;
     instance->vm.locked =
         record->config.demand.encrypted && !vm_keys_have(host, &record->config.lock, NULL);

@@ -144,6 +144,8 @@ static enum ppn_error read_one(struct vm_host *host, const struct ppn_request_id
     struct vm_instance *instance = vm_instance_add(host, &record);
     if (!instance)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    /* Unlike a VM that arrives now, this one may have run under an older release. */
+    instance->vm.record.accounted_epoch = record.accounted_epoch;
     instance->found_written_unix_ms = vm_last_written(directory, &record);
     return PPN_OK;
 }
