@@ -127,7 +127,7 @@ test("a step that can lose data is never offered without its condition", () => {
     const { details } = wordingOf(row, owner);
     for (const drastic of [row.next, row.other].filter((one) => DRASTIC.includes(one?.action ?? ""))) {
       const lead = details.find(({ steps }) => drastic && steps.includes(drastic))?.text;
-      const isTheCure = drastic?.action === "revoke" && ["clone", "contradiction", "node-replaced"].includes(row.code);
+      const isTheCure = drastic?.action === "revoke" && ["clone", "contradiction", "node-left", "node-replaced"].includes(row.code);
       assert.ok(isTheCure || /\b(if|otherwise|after)\b/i.test(lead ?? ""), `${row.code} ${drastic?.action}`);
     }
   }

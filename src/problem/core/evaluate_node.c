@@ -76,6 +76,8 @@ static void evaluate_liveness(struct problem_list *list, const struct problem_po
                         &node->subject, node->state, node->detail)
             ->implied = locked || stranded != NULL || lacks_disk(node) || is_out_of_power(node);
     }
+    if (node->liveness == PROBLEM_LEFT)
+        PROBLEM_ADD(list, NODE_LEFT, &node->subject)->implied = locked || stranded != NULL;
     if (node->revocation_pending && node->liveness != PROBLEM_UP)
         PROBLEM_ADD(list, REVOCATION_PENDING, &node->subject);
     if (node->refuses_peers)

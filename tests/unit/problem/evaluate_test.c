@@ -120,6 +120,8 @@ Test(evaluate, a_dead_machine_is_one_thing_to_do)
     WITH(has_vm = false, node.revocation_pending = true);
     cr_expect(!RAISED("node-not-alive")->implied && RAISED("revocation-pending"));
     WITH(node.liveness = PROBLEM_LEFT);
+    cr_expect_eq(RAISED("node-left")->advice.next.action, PPN_ACTION_REVOKE);
+    cr_expect(!RAISED("node-left")->implied);
     cr_expect_eq(alert(ALERT_SILENT, false), ALERT_GOOD);
 }
 

@@ -52,17 +52,30 @@ export const MACHINES: Texts = {
       },
     ],
   },
+  "node-left": {
+    title: "{name} has left, but is still trusted",
+    says: "If you have replaced it or no longer need it, revoke it, because whoever starts it can use your pool.",
+    more: "To bring it back, restart the machine.",
+    button: "next",
+  },
   "node-not-alive": {
     title: "{name} is offline",
     says: `${RECONNECT}.`,
+    more: "If you have replaced it, revoke it on its page, because whoever has the machine can still use your pool.",
     other: "If it is on and connected, restart PPN on it.",
     cases: [
       { when: { other: "takeover" }, other: IF_DEAD },
-      { when: { has: "successor" }, says: "It was replaced by {successor}.", next: "After you have recovered its VMs, revoke it." },
+      {
+        when: { has: "successor" },
+        says: "It was replaced by {successor}.",
+        more: "",
+        next: "After you have recovered its VMs, revoke it.",
+      },
       {
         when: { is: ["state", "suspect"] },
         title: "{name} is not responding reliably",
         says: "If this lasts longer than half a minute, check its power and its network connection.",
+        more: "",
       },
     ],
   },
