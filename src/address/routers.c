@@ -1,27 +1,24 @@
 // SPDX-License-Identifier: ISC
 #include "address/routers.h"
 
-#include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "address/core/routers.h"
+#include "address/lan_guard.h"
+#include "address/router_probe.h"
 #include "admission/admission.h"
 #include "base/endpoint.h"
 #include "base/hash.h"
 #include "base/log.h"
-#include "encryption/keys/core/release.h"
-#include "encryption/keys/router.h"
 #include "host/facts.h"
 #include "node/mesh/mesh.h"
 #include "node/reach/answering.h"
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
 #include "os/os_poll.h"
-#include "os/os_public.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
-#include "vm/net/vm_router.h"
 
 enum {
     TICK_S = 3,
@@ -36,7 +33,6 @@ static const char stored_key[] = "routers";
 struct stored {
     uint64_t version;
     struct ppn_node_id self;
-    /* The salt of the keys' own fingerprints, so that these tell a thief nothing more. */
     struct ppn_node_id salt;
     struct routers_record record;
 };
@@ -50,10 +46,9 @@ struct node_routers {
     struct os_timer timer;
     struct os_net_watch *watch;
     struct os_closure apply;
-    uint64_t boot; /* a hash of the kernel's boot id */
+    struct lan_guard guard;
 
-    struct vm_router router;
-    char interface[OS_INTERFACE_NAME_MAX + 1]; /* the last one that had the default route */
+    struct router_probe probe;
     struct ppn_instant link_changed;
     struct routers_view view;
     uint32_t guests[PPN_VMS_MAX];
@@ -61,7 +56,6 @@ struct node_routers {
     uint64_t closed_members; /* a digest of the members that offer no services */
 
     struct routers core;
-    struct ppn_node_id salt;
     struct stored saved; /* what the store has, or is about to have */
 };
 
@@ -87,7 +81,7 @@ static void load(struct node_routers *routers)
         routers->core.record.recorded = 1;
     } else if (ppn_node_id_equal(&stored.self, &pool->identity.id)) {
         routers->saved = stored;
-        routers->salt = stored.salt;
+        routers->probe.salt = stored.salt;
         routers->core.record = stored.record;
     }
 }
@@ -106,7 +100,8 @@ static bool is_saved(const struct node_routers *routers, const struct stored *wa
 static void save(struct node_routers *routers, bool verify)
 {
     const struct node_pool *pool = routers->flows->pool;
-    struct stored now = {STORED_VERSION, pool->identity.id, routers->salt, routers->core.record};
+    struct stored now = {STORED_VERSION, pool->identity.id, routers->probe.salt,
+                         routers->core.record};
     if (!now.record.recorded ||
         (memcmp(&now, &routers->saved, sizeof(now)) == 0 && (!verify || is_saved(routers, &now))))
         return;
@@ -120,32 +115,6 @@ static void save(struct node_routers *routers, bool verify)
 
 /* ---- what this machine sees ---- */
 
-static uint64_t hash_of(uint64_t seed, const void *bytes, size_t size)
-{
-    return ppn_hash64((struct ppn_hash_key){seed, 0}, ppn_slice(bytes, size));
-}
-
-static uint32_t fingerprint_of(const struct node_routers *routers,
-                               const uint8_t mac[static PPN_MAC_SIZE])
-{
-    struct ppn_hash hash =
-        node_router_hash(&routers->flows->pool->network, routers->router.route.gateway, mac);
-    return keys_fingerprint(&hash, &routers->salt);
-}
-
-/* A machine that has lost its default route is still on the same link. */
-static uint64_t read_link(struct node_routers *routers)
-{
-    if (routers->router.route.interface[0] != '\0')
-        memcpy(routers->interface, routers->router.route.interface, sizeof(routers->interface));
-    if (routers->interface[0] == '\0')
-        return 0;
-
-    uint32_t link[] = {if_nametoindex(routers->interface),
-                       os_net_carrier_changes(routers->interface)};
-    return link[0] != 0 ? hash_of(routers->boot, link, sizeof(link)) | 1 : 0;
-}
-
 /* A rented machine could list a VM with any MAC address. */
 static bool note_vm(void *context, const struct node_vm *vm)
 {
@@ -158,11 +127,12 @@ static bool note_vm(void *context, const struct node_vm *vm)
         return true;
 
     if (view->answered)
-        view->is_pool_vm = memcmp(address->lan_mac, routers->router.mac, PPN_MAC_SIZE) == 0 &&
+        view->is_pool_vm = memcmp(address->lan_mac, routers->probe.router.mac, PPN_MAC_SIZE) == 0 &&
                            node_member_by_id(pool, &vm->node, &host) &&
                            (host.rights & PPN_RIGHT_RENTED) == 0;
     else if (ppn_node_id_equal(&vm->node, &pool->identity.id) && view->guest_count < PPN_VMS_MAX)
-        routers->guests[view->guest_count++] = fingerprint_of(routers, address->lan_mac);
+        routers->guests[view->guest_count++] =
+            router_probe_fingerprint(&routers->probe, address->lan_mac);
     return !view->is_pool_vm;
 }
 
@@ -208,39 +178,25 @@ static void read_members(struct node_routers *routers, const struct os_net_lan *
     }
 }
 
-static bool is_public(uint32_t ipv4)
-{
-    uint8_t address[16];
-    ppn_address_from_ipv4(ipv4, address);
-    return os_address_is_public(address);
-}
-
 static void read_view(struct node_routers *routers)
 {
-    static const uint8_t no_mac[PPN_MAC_SIZE];
     const struct node_flows *flows = routers->flows;
     const struct vm_nic *nic = vm_host_nic(flows->host);
     const struct os_net_lan lan = os_net_lan();
     struct routers_view *view = &routers->view;
 
-    (void)vm_router_update(&routers->router);
-    bool answered = routers->router.name[0] != '\0';
+    routers->probe.network = flows->pool->network;
+    *view = router_probe_read(&routers->probe, &lan);
     const uint8_t *guest = nic != NULL ? vm_nic_guest_router(nic) : NULL;
-    *view = (struct routers_view){
-        .link = read_link(routers),
-        .network = lan.address & lan.mask,
-        .fingerprint = fingerprint_of(routers, answered ? routers->router.mac : no_mac),
-        .answered = answered,
-        .is_public = lan.router != 0 && is_public(lan.address),
-        .guest_router = guest != NULL ? fingerprint_of(routers, guest) : 0,
-        .guests = routers->guests,
-        .members = routers->members};
+    view->guest_router = guest != NULL ? router_probe_fingerprint(&routers->probe, guest) : 0;
+    view->guests = routers->guests;
+    view->members = routers->members;
 
     if (view->link != routers->core.link)
         routers->link_changed = os_now(flows->pool->loop);
     /* The list of VMs is long, and is not needed behind the usual router or without a gateway. */
     if (lan.router != 0 &&
-        (!answered || view->fingerprint != routers->core.record.known[0].fingerprint))
+        (!view->answered || view->fingerprint != routers->core.record.known[0].fingerprint))
         node_vm_each(flows->directory, note_vm, routers);
     read_members(routers, &lan);
 }
@@ -255,8 +211,8 @@ static bool is_watched(struct node_routers *routers)
     struct node_member self;
     bool member = node_member_by_id(pool, &pool->identity.id, &self);
 
-    if (member && ppn_node_id_is_zero(&routers->salt))
-        routers->salt = ids[admission_identities(pool->log, &self.id, ids) - 1];
+    if (member && ppn_node_id_is_zero(&routers->probe.salt))
+        routers->probe.salt = ids[admission_identities(pool->log, &self.id, ids) - 1];
     return member ? (self.rights & PPN_RIGHT_RENTED) == 0 : routers->core.record.recorded != 0;
 }
 
@@ -275,12 +231,29 @@ static void report(const struct node_routers *routers, enum routers_reason reaso
                          notes[reason]);
 }
 
+/* A machine at a hosting provider does not travel, and its ports are meant for the internet. */
+static void update_guard(struct node_routers *routers, bool watched)
+{
+    const struct vm_nic *nic = vm_host_nic(routers->flows->host);
+    if (!watched || nic == NULL || routers->flows->pool->profile.cloud[0] != '\0') {
+        lan_guard_dismiss(&routers->guard);
+        return;
+    }
+
+    struct lan_guard_input input = {.probe = routers->probe,
+                                    .record = routers->core.record,
+                                    .guest_count = routers->view.guest_count};
+    memcpy(input.guests, routers->guests, input.guest_count * sizeof(*input.guests));
+    lan_guard_update(&routers->guard, &input, vm_nic_offers_services(nic));
+}
+
 static void step(struct node_routers *routers)
 {
     struct node_pool *pool = routers->flows->pool;
     enum ppn_router_state state = PPN_ROUTER_UNREPORTED;
+    bool watched = is_watched(routers);
 
-    if (is_watched(routers)) {
+    if (watched) {
         read_view(routers);
         enum routers_reason added =
             routers_step(&routers->core, os_now(pool->loop), &routers->view);
@@ -289,6 +262,7 @@ static void step(struct node_routers *routers)
         save(routers, false);
         state = routers->core.state;
     }
+    update_guard(routers, watched);
 
     if (state != PPN_ROUTER_UNREPORTED && !routers->view.answered && routers->view.link != 0 &&
         routers->core.steady_ms < ROUTERS_SILENT_MS)
@@ -373,7 +347,9 @@ enum ppn_error node_routers_open(const struct node_flows *flows, node_routers_hi
     routers->flows = flows;
     routers->history = history;
     routers->context = context;
-    routers->boot = hash_of(0, host.boot_id, strlen(host.boot_id));
+    routers->probe.boot =
+        ppn_hash64((struct ppn_hash_key){}, ppn_slice(host.boot_id, strlen(host.boot_id)));
+    lan_guard_open(&routers->guard, flows->pool->loop, flows->pool->options.socket);
     os_closure_init(&routers->apply, apply, routers);
     os_timer_init(&routers->timer, flows->pool->loop, on_tick, routers);
     os_timer_after(&routers->timer, ppn_ms(0));
@@ -396,6 +372,7 @@ void node_routers_close(struct node_routers *routers)
     struct vm_nic *nic = vm_host_nic(routers->flows->host);
     if (nic != NULL)
         vm_nic_lan_guard(nic, NULL, NULL);
+    lan_guard_close(&routers->guard);
     os_net_watch_close(routers->watch);
     os_timer_stop(&routers->timer);
     os_defer_cancel(routers->flows->pool->loop, &routers->apply);

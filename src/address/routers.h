@@ -8,7 +8,7 @@
  *   the record cannot be written       it applies all the same, and the write is repeated
  *   the record is damaged              no router is known; an adjacent machine or the owner adds it
  *   this machine has a new identity    it has joined again, so its present router is recorded
- *   ppn-node is stopped                the kernel keeps the services as they were */
+ *   ppn-node is stopped                ppn-lan-guard continues the decision (lan_guard.h) */
 
 #include "node/pool/flows.h"
 

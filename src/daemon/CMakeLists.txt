@@ -8,6 +8,6 @@ ppn_library(node SOURCES ${sources}
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)
-add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-files ppn-confine ppn-freeze ppn-backup ppn-check ppn-sums ppn-scrub ppn-flatten ppn-sectors ppn-stream ppn-log-send ppn-log-store)
+add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-lan-guard ppn-files ppn-confine ppn-freeze ppn-backup ppn-check ppn-sums ppn-scrub ppn-flatten ppn-sectors ppn-stream ppn-log-send ppn-log-store)
 set_target_properties(ppn-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-node RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -14,8 +14,6 @@
 #include "vm/net/vm_sysctl.h"
 #include "vm/net/vm_tap.h"
 
-#define OWN_PREFIX "ppnlan"
-
 enum { NAME_SIZE = OS_INTERFACE_NAME_MAX + 1 };
 
 struct found {
@@ -35,7 +33,7 @@ static void note(struct found *found, const char *name, uint32_t index)
             return; /* its QEMU is ending */
         found->taps[slot] = index;
         found->vlans[slot] = vlan;
-    } else if (sscanf(name, OWN_PREFIX "%u%c", &slot, &rest) == 1 && slot < PPN_VMS_MAX) {
+    } else if (sscanf(name, VM_LAN_OWN_PREFIX "%u%c", &slot, &rest) == 1 && slot < PPN_VMS_MAX) {
         found->owns[slot] = index;
     } else if (strncmp(name, VM_LAN_VLAN_PREFIX, strlen(VM_LAN_VLAN_PREFIX)) != 0) {
         return;
@@ -97,7 +95,7 @@ static void connect_slot(struct vm_lan *lan, uint32_t slot, const uint8_t mac[st
                                    .closed = joint->closed};
     char tap[NAME_SIZE], own[NAME_SIZE], below[NAME_SIZE];
     vm_lan_tap_name(slot, joint->vlan, tap);
-    (void)snprintf(own, sizeof(own), OWN_PREFIX "%u", slot);
+    (void)snprintf(own, sizeof(own), VM_LAN_OWN_PREFIX "%u", slot);
 
     if (joint->vlan == 0)
         memcpy(below, lan->uplink, NAME_SIZE);
@@ -155,7 +153,7 @@ static bool review_slot(struct vm_lan *lan, uint32_t slot, const struct found *f
     if (is_same_plan(joint, &wanted) && joint->own == found->owns[slot])
         return false;
 
-    (void)snprintf(own, sizeof(own), OWN_PREFIX "%u", slot);
+    (void)snprintf(own, sizeof(own), VM_LAN_OWN_PREFIX "%u", slot);
     if (found->owns[slot] != 0)
         (void)os_net_remove(own);
     *joint = wanted.tap != 0 && !has_uplink ? plan(lan, slot, found, 0) : wanted;

@@ -18,6 +18,8 @@
 #include "vm/net/vm_address.h"
 #include "vm/net/vm_lan_state.h"
 
+#define VM_LAN_OWN_PREFIX "ppnlan"
+
 /* Connects each unconnected tap to the LAN, moves taps to the interface of the default route, and
  * removes the interfaces of ended VMs. `guests` is indexed by slot. The tap of a slot without a
  * guest is not connected. */

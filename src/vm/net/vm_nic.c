@@ -611,7 +611,10 @@ enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *pub
         memcpy(copy, published, size);
     free(nic->published);
     nic->published = copy;
+    bool is_first = nic->published_count == 0 && count > 0;
     nic->published_count = count;
+    if (is_first && nic->lan.guard != NULL)
+        (void)nic->lan.guard(nic->lan.guard_context);
     update(nic);
     return PPN_OK;
 }
@@ -783,6 +786,14 @@ void vm_nic_lan_guard(struct vm_nic *nic, vm_lan_guard_fn *guard, void *context)
 {
     nic->lan.guard = guard;
     nic->lan.guard_context = context;
+}
+
+bool vm_nic_offers_services(const struct vm_nic *nic)
+{
+    bool offers = nic->published_count > 0;
+    for (uint32_t slot = 0; slot < PPN_VMS_MAX; slot++)
+        offers |= vm_address_on_lan(&nic->present[slot]);
+    return nic->usable && offers;
 }
 
 void vm_nic_lan_review(struct vm_nic *nic)

@@ -145,8 +145,11 @@ void vm_nic_lan_peers(struct vm_nic *nic, const uint32_t peers[static VM_LAN_PEE
 void vm_nic_lan_vlans(struct vm_nic *nic, const struct ppn_vlans *vlans);
 /* Sets whether the guest may send and receive frames with VLAN tags on the untagged LAN. */
 void vm_nic_lan_tags(struct vm_nic *nic, uint32_t slot, bool pass);
-/* Sets the function that is asked before any LAN interface is connected, or stays connected. */
+/* Sets the function that is asked before any LAN interface is connected, or stays connected. It
+ * is also called before the first port is published. */
 void vm_nic_lan_guard(struct vm_nic *nic, vm_lan_guard_fn *guard, void *context);
+/* Whether a guest here has a LAN interface, or this machine has a published port. */
+bool vm_nic_offers_services(const struct vm_nic *nic);
 /* Call it when the guard's answer has changed. */
 void vm_nic_lan_review(struct vm_nic *nic);
 /* The MAC address of a guest here that uses the address of this machine's gateway, or NULL. */

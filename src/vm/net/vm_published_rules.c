@@ -164,6 +164,7 @@ static void add_chains(struct ppn_writer *text, const struct vm_rules *rules)
 
 void vm_published_maps(const struct vm_rules *rules, struct ppn_writer *text)
 {
+    vm_rules_add(text, "  chain " VM_AWAY_CHAIN " {\n  }\n");
     if (rules->published_count == 0)
         return;
     for (uint32_t i = 0; i < 2; i++) {
@@ -212,6 +213,10 @@ void vm_published_through(const struct vm_rules *rules, struct ppn_writer *text)
     for (uint32_t i = 0; i < 2; i++) {
         const char *v = i == 0 ? "" : "6";
         unsigned number = i == 0 ? 4 : 6;
+        vm_rules_add(text,
+                     "    ct status dnat ct direction original iifname != { " TAPS ", \"%s\" } "
+                     "ip%s daddr . meta l4proto . th dport @open%u jump " VM_AWAY_CHAIN "\n",
+                     mesh, v, number);
         vm_rules_add(text,
                      "    ct status dnat ct direction original oifname { " TAPS
                      ", \"%s\" } ip%s daddr . "

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Reads this machine's link and router from the kernel, as input for address/core/routers.h. */
+
+#include "address/core/routers.h"
+#include "base/id.h"
+#include "base/mac.h"
+#include "vm/net/vm_router.h"
+
+/* Set the first three fields, and zero the rest. */
+struct router_probe {
+    struct ppn_hash network; /* the pool's id */
+    /* The salt of the keys' own fingerprints, so that these tell a thief nothing more. */
+    struct ppn_node_id salt;
+    uint64_t boot; /* a hash of the kernel's boot id */
+
+    struct vm_router router;
+    char interface[OS_INTERFACE_NAME_MAX + 1]; /* the last one that had the default route */
+};
+
+/* Returns a view without guests and members. `lan` is the present result of os_net_lan. */
+struct routers_view router_probe_read(struct router_probe *probe, const struct os_net_lan *lan);
+
+/* The fingerprint that a device with this MAC address would have as the present gateway. */
+uint32_t router_probe_fingerprint(const struct router_probe *probe,
+                                  const uint8_t mac[static PPN_MAC_SIZE]);
