@@ -585,10 +585,12 @@ counters_above() { # LIST OTHER-LIST
 # The pool has a higher counter only if this disk has missed a change. The script may then remove logins that the
 # people script must add again.
 take_counters() { # with the pool's in $pooled
-    [ -n "$(counters_above "$pooled" "$(text_of "$state/counters")")" ] || return 0
-    rm -f "$state/people"
-    lines "$pooled" | run_script counters timeout 600 ||
-        { touch /run/ppn-app.counters-failed && die "The recipe's counters script failed."; }
+    if [ -n "$(counters_above "$pooled" "$(text_of "$state/counters")")" ]; then
+        rm -f "$state/people"
+        lines "$pooled" | run_script counters timeout 600 ||
+            { touch /run/ppn-app.access-outdated && die "The recipe's counters script failed."; }
+    fi
+    [ ! -e /run/ppn-app.access-outdated ] || rm -f /run/ppn-app.access-outdated
 }
 
 # A request holds 100 counters (https/core/request.h). An answer that shows no progress ends the loop.
@@ -695,6 +697,8 @@ findings() { # ok|failed
     [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new space on its disk. Restart it."
     ! has_stale_logins ||
         echo "problem people-failed warning People whom you remove keep their logins, and new ones get none. Set the app up again."
+    [ ! -e /run/ppn-app.access-outdated ] || echo "problem access-outdated error It cannot apply the changes of access" \
+        "that its disk has missed, so it may stay closed. Check that the disk has space, and restart it."
     [ ! -e /run/ppn-app.counters-failed ] || echo "problem counters-failed warning The pool cannot record its changes of" \
         "access, so a restore would undo them. Run it on one of your own machines, and upgrade that machine."
     support_problem || :
