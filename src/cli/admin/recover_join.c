@@ -52,6 +52,14 @@ int recover_join_check(struct cli *local, const struct recover_join *join,
                         "this machine was admitted as rented, so it must not store an admin key; "
                         "use one of your own machines");
 
+    /* The failover from a lost machine finds it by its name. */
+    if (admission_member_by_id(log, &join->admit.node) == nullptr &&
+        admission_member_by_name(log, join->admit.name) != nullptr)
+        return cli_fail(local, PPN_ERROR_REFUSED, CLI_NO_ADVICE,
+                        "the pool already has a machine named %s; set up this one again with "
+                        "another name",
+                        join->admit.name);
+
     struct ppn_failure why = {};
     enum ppn_error error = admission_check_name(log, &join->admit.node, join->admit.name, &why);
     return error == PPN_OK ? CLI_OK : cli_admin_failed(local, error, &why);

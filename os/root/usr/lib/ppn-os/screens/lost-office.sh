@@ -16,22 +16,41 @@ join_with_phrase() {
     pause
 }
 
-other_machines() { # CONDITION on .rented and .down: prints their names
-    ppn nodes --json | jq -r '.nodes[] | select(.self | not)
-        | {name, rented: (.rights | test("rented")), down: (.state == "dead" or .state == "left")}'" | select($1).name"
+other_machines() { # CONDITION on .rented and .down: prints their names in $nodes
+    jq -r '.nodes[] | select(.self | not)
+        | {name, rented: (.rights | test("rented")), down: (.state == "dead" or .state == "left")}'" | select($1).name" <<<"$nodes"
+}
+
+# Sets $lost and $servers. A stolen machine may be switched on, so an answer does not prove that a machine is the owner's.
+find_lost() {
+    local nodes answering node end=$((SECONDS + 90))
+    # A machine that has just joined or started counts the others as alive until they have failed to answer.
+    paragraph "Looking for your other machines. This takes up to two minutes."
+    while :; do
+        nodes=$(ppn nodes --json) || return
+        mapfile -t answering < <(other_machines '(.rented | not) and (.down | not)')
+        ((${#answering[@]} > 0 && SECONDS < end)) || break
+        sleep 2 || return
+    done
+    mapfile -t lost < <(other_machines '(.rented | not) and .down')
+    mapfile -t servers < <(other_machines '.rented and (.down | not)')
+
+    for node in "${answering[@]}"; do
+        ask "The machine $node answers. Do you still have it? [y/N]" || return
+        [[ ${answer,,} = y* ]] || lost+=("$node")
+    done
 }
 
 # The lost machines are revoked before the pool's key is entered, so that no other machine can receive that key. --force
 # is needed because a rented machine cannot confirm that this machine has the latest admission log.
 fail_over_lost() {
-    local lost servers node failed='' end=$((SECONDS + 90)) pending=$data/lost-machines
-    # A machine that has just joined or started counts the others as alive until they have failed to answer.
-    paragraph "Looking for your other machines. This takes up to two minutes."
-    while [ -n "$(other_machines '(.rented | not) and (.down | not)')" ] && ((SECONDS < end)); do sleep 2 || return; done
-    mapfile -t lost < <(other_machines '(.rented | not) and .down')
-    mapfile -t servers < <(other_machines '.rented and (.down | not)')
+    local lost servers node failed='' pending=$data/lost-machines
+    ppn status --json | jq -e .admin >/dev/null ||
+        { paragraph "This machine does not have the admin key. Press p and then a to give it the key."; return 1; }
+    find_lost || return
     if ((${#lost[@]} > 0)); then
-        paragraph "These machines do not answer: ${lost[*]}. If all of them are permanently lost, they are removed from" \
+        for node in "${lost[@]}"; do ppn what-if -- "$node" 2>&1; done | printable | show_in_pages
+        paragraph "These machines seem to be lost: ${lost[*]}. If all of them are permanently lost, they are removed from" \
             "the pool, and their VMs start from their replicas. If one is only switched off, switch it on instead."
         echo
         ask 'Type the word "lost" to continue:' && [ "${answer,,}" = lost ] || return
