@@ -19,8 +19,10 @@ struct router_probe {
     char interface[OS_INTERFACE_NAME_MAX + 1]; /* the last one that had the default route */
 };
 
-/* Returns a view without guests and members. `lan` is the present result of os_net_lan. */
-struct routers_view router_probe_read(struct router_probe *probe, const struct os_net_lan *lan);
+/* Returns a view without guests and members. `lan` is the present result of os_net_lan, and
+ * `stored_link` is that of struct routers_record. */
+struct routers_view router_probe_read(struct router_probe *probe, const struct os_net_lan *lan,
+                                      uint64_t stored_link);
 
 /* The fingerprint that a device with this MAC address would have as the present gateway. */
 uint32_t router_probe_fingerprint(const struct router_probe *probe,

@@ -186,7 +186,7 @@ static void read_view(struct node_routers *routers)
     struct routers_view *view = &routers->view;
 
     routers->probe.network = flows->pool->network;
-    *view = router_probe_read(&routers->probe, &lan);
+    *view = router_probe_read(&routers->probe, &lan, routers->core.record.link);
     const uint8_t *guest = nic != NULL ? vm_nic_guest_router(nic) : NULL;
     view->guest_router = guest != NULL ? router_probe_fingerprint(&routers->probe, guest) : 0;
     view->guests = routers->guests;

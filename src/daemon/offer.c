@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "base/disk.h"
 #include "base/endpoint.h"
-#include "host/facts.h"
 #include "os/os_address.h"
+#include "os/os_public.h"
 #include "placement/placement.h"
 #include "vm/net/vm_tap.h"
 #include "wire/facts.h"
@@ -41,7 +41,8 @@ bool node_offer_has_public_address(const struct node_offer_endpoints *known)
 {
     for (uint32_t i = 0; i < known->own->count; i++) {
         const struct os_net_address *own = &known->own->list[i];
-        if (is_endpoint(own, known->mesh) && host_public_ipv4(own->address))
+        if (is_endpoint(own, known->mesh) && ppn_address_is_ipv4(own->address) &&
+            os_address_is_public(own->address))
             return true;
     }
     return false;

@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "host/battery.h"
 #include "host/facts.h"
 #include "host/host_read.h"
 
 /* Vendor names in the firmware. Some providers give their own name. Others give the name of a
  * hypervisor that people also use at home (at_home). Such a machine counts as rented only if it has
- * a public address. */
+ * a public address, and no battery: a campus gives public addresses to laptops too. */
 static const struct {
     const char *field, *start, *cloud;
     bool at_home;
@@ -32,7 +33,7 @@ static const struct {
     {"sys_vendor", "Alibaba Cloud", "alibaba", false},
     {"sys_vendor", "Tencent Cloud", "tencent", false},
     {"product_name", "Exoscale", "exoscale", false},
-    {"sys_vendor", "Microsoft Corporation", "vps", true},
+    {"product_name", "Virtual Machine", "vps", true}, /* Hyper-V; its vendor also makes PCs */
     {"sys_vendor", "QEMU", "vps", true},
     {"sys_vendor", "Red Hat", "vps", true},
     {"sys_vendor", "Xen", "vps", true},
@@ -40,20 +41,11 @@ static const struct {
     {"product_name", "KVM", "vps", true},
 };
 
-bool host_public_ipv4(const uint8_t address[static 16])
+static bool has_battery(const char *root)
 {
-    static const struct {
-        uint8_t first, second, mask; /* of the second byte */
-    } others[] = {{10, 0, 0},      {127, 0, 0},     {0, 0, 0},     {172, 16, 240},
-                  {192, 168, 255}, {169, 254, 255}, {100, 64, 192}};
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    if (memcmp(address, mapped, sizeof(mapped)) != 0 || address[12] >= 224)
-        return false;
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-        if (address[12] == others[i].first && (address[13] & others[i].mask) == others[i].second)
-            return false;
-    }
-    return true;
+    struct host_power power;
+    host_power(root, &power);
+    return power.has_battery;
 }
 
 void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLOUD_MAX + 1])
@@ -63,7 +55,8 @@ void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLO
     for (size_t i = 0; i < sizeof(makers) / sizeof(makers[0]) && cloud[0] == '\0'; i++) {
         (void)snprintf(path, sizeof(path), "/sys/class/dmi/id/%s", makers[i].field);
         if ((!makers[i].at_home || public_address) && host_read(root, path, text) &&
-            strncmp(text, makers[i].start, strlen(makers[i].start)) == 0)
+            strncmp(text, makers[i].start, strlen(makers[i].start)) == 0 &&
+            (!makers[i].at_home || !has_battery(root)))
             (void)ppn_text_copy(cloud, PPN_CLOUD_MAX + 1, makers[i].cloud);
     }
 }

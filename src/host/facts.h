@@ -55,9 +55,6 @@ enum ppn_link host_link(const char *root);
 /* The address of that link's card, or else of any card with a cable. Without one, `mac` stays as it is. */
 void host_wired_mac(const char *root, uint8_t mac[static PPN_MAC_SIZE]);
 
-/* Whether this is a public IPv4 address (v4-mapped): not private and not behind a carrier's NAT. */
-bool host_public_ipv4(const uint8_t address[static 16]);
-
 /* Guesses the cloud provider from the firmware's data: "hetzner", "vps", ...; "" if the machine
  * does not seem rented. public_address: the machine has a public IPv4 address. */
 void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLOUD_MAX + 1]);

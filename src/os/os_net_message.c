@@ -64,3 +64,17 @@ enum ppn_error os_net_message_send(const struct os_net_message *message)
     close(fd);
     return error == 0 ? PPN_OK : os_errno(error);
 }
+
+struct ppn_slice os_net_attribute(struct ppn_slice all, uint16_t type)
+{
+    struct rtattr one;
+
+    for (size_t at = 0; at + sizeof(one) <= all.size; at += RTA_ALIGN(one.rta_len)) {
+        memcpy(&one, all.data + at, sizeof(one));
+        if (one.rta_len < sizeof(one) || one.rta_len > all.size - at)
+            break;
+        if ((one.rta_type & NLA_TYPE_MASK) == type)
+            return ppn_slice(all.data + at + sizeof(one), one.rta_len - sizeof(one));
+    }
+    return (struct ppn_slice){};
+}

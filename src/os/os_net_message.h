@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/slice.h"
 
 struct os_net_message {
     struct nlmsghdr header;
@@ -37,3 +38,6 @@ size_t os_net_message_open(struct os_net_message *message, uint16_t type);
 void os_net_message_close(struct os_net_message *message, size_t opened);
 /* The change is complete when this returns. */
 enum ppn_error os_net_message_send(const struct os_net_message *message);
+
+/* Returns the value of the first attribute of this type, or an empty slice. */
+struct ppn_slice os_net_attribute(struct ppn_slice all, uint16_t type);

@@ -18,10 +18,13 @@
 #include "os/os_file.h"
 #include "os/os_net.h"
 #include "os/os_net_message.h"
+#include "os/os_net_tunnel.h"
+#include "os/os_public.h"
 
 enum {
     ROUTES_TEXT_MAX = 256 * 1024,
     ROUTE_ANSWER_MAX = 1024,
+    LINK_ANSWER_MAX = 16384,
     DEFAULT_BITS_MAX = 1 /* some VPNs use two /1 routes instead of a default route */
 };
 
@@ -45,9 +48,75 @@ static bool each_line(const char *path, void (*fn)(void *context, const char *li
 _Static_assert(sizeof(struct os_net_route) == OS_INTERFACE_NAME_MAX + 1 + 2 * 16 + 4,
                "no padding: compared byte by byte");
 
+/* Sends a netlink query and returns the size of the answer, or 0. It never waits, because the
+ * kernel answers before send returns. */
+static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capacity)
+{
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    if (fd < 0)
+        return 0;
+    ssize_t got = send(fd, query, size, 0);
+    if (got > 0)
+        got = recv(fd, answer, capacity, MSG_DONTWAIT);
+    close(fd);
+    return got > 0 ? (size_t)got : 0;
+}
+
+/* Returns the attributes of a netlink answer of this type, or an empty slice. */
+static struct ppn_slice attributes_in(const uint8_t *bytes, size_t size, uint16_t type, size_t body)
+{
+    struct nlmsghdr header;
+    size_t at = NLMSG_HDRLEN + NLMSG_ALIGN(body);
+    if (size < at)
+        return (struct ppn_slice){};
+
+    memcpy(&header, bytes, sizeof header);
+    if (header.nlmsg_type != type || header.nlmsg_len > size || header.nlmsg_len < at)
+        return (struct ppn_slice){};
+    return ppn_slice(bytes + at, header.nlmsg_len - at);
+}
+
+/* Reads a 32-bit attribute. 0: it is missing. */
+static uint32_t number_in(struct ppn_slice attributes, uint16_t wanted)
+{
+    struct ppn_slice found = os_net_attribute(attributes, wanted);
+    uint32_t value = 0;
+    if (found.size == sizeof value)
+        memcpy(&value, found.data, sizeof value);
+    return value;
+}
+
+/* Returns the interface's attributes, which point into `answer`. */
+static struct ppn_slice ask_link(const char *interface, uint8_t answer[static LINK_ANSWER_MAX])
+{
+    struct os_net_message query = os_net_message(RTM_GETLINK, sizeof query.body.link);
+    query.header.nlmsg_flags = NLM_F_REQUEST;
+    query.body.link = (struct ifinfomsg){.ifi_index = (int)if_nametoindex(interface)};
+
+    size_t size = ask(&query, query.header.nlmsg_len, answer, LINK_ANSWER_MAX);
+    return attributes_in(answer, size, RTM_NEWLINK, sizeof query.body.link);
+}
+
+/* The kind "tun" includes TAP devices, which otherwise look like Ethernet. PPP is not listed,
+ * because it is also the uplink of a machine that is its office's router. */
+static bool is_tunnel(const char *interface)
+{
+    static const char *const kinds[] = {"tun", "wireguard", "ovpn", "ovpn-dco", "xfrm", "vti"};
+    uint8_t answer[LINK_ANSWER_MAX];
+    struct ppn_slice info = os_net_attribute(ask_link(interface, answer), IFLA_LINKINFO);
+    struct ppn_slice kind = os_net_attribute(info, IFLA_INFO_KIND);
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        if (ppn_slice_equal(kind, ppn_slice(kinds[i], strlen(kinds[i]) + 1)))
+            return true;
+    }
+    return false;
+}
+
 struct best_route {
     unsigned metric;
     bool lan_only; /* only routes through an Ethernet or Wi-Fi interface count */
+    bool to_host;  /* routes to one public host through a gateway count, and not default routes */
     struct os_net_route route;
 };
 
@@ -72,13 +141,26 @@ static bool consider(struct best_route *best, unsigned metric, const char *inter
 {
     if ((best->route.interface[0] && metric >= best->metric) || strcmp(interface, "lo") == 0)
         return false;
-    if (best->lan_only && !read_mac(interface, (uint8_t[6]){}))
+    if (best->lan_only && (!read_mac(interface, (uint8_t[6]){}) || is_tunnel(interface)))
         return false;
     best->route = (struct os_net_route){0};
     if (!ppn_text_copy(best->route.interface, sizeof best->route.interface, interface))
         return false;
     best->metric = metric;
     return true;
+}
+
+/* The numbers are in network byte order. A route to a private host does not count, because it often
+ * uses a second gateway. */
+static bool is_wanted(const struct best_route *best, unsigned destination, unsigned gateway,
+                      unsigned mask)
+{
+    uint8_t host[16];
+    if (!best->to_host)
+        return destination == 0 && mask == 0;
+
+    ppn_address_from_ipv4(ntohl(destination), host);
+    return mask == UINT32_MAX && gateway != 0 && os_address_is_public(host);
 }
 
 static void route4_line(void *context, const char *line)
@@ -88,7 +170,7 @@ static void route4_line(void *context, const char *line)
     unsigned destination, gateway, mask, metric;
     if (sscanf(line, "%31s %x %x %*x %*u %*u %u %x", interface, &destination, &gateway, &metric,
                &mask) != 5 ||
-        destination != 0 || mask != 0 || !consider(best, metric, interface))
+        !is_wanted(best, destination, gateway, mask) || !consider(best, metric, interface))
         return;
     if (gateway == 0)
         return;
@@ -130,66 +212,13 @@ static void find_source(struct os_net_route *route, bool ipv4)
     close(fd);
 }
 
-struct link_query {
-    struct nlmsghdr header;
-    struct ifinfomsg link;
-};
-
-/* Reads the 32-bit attribute `wanted` from a netlink answer of this type. 0: it is missing. */
-static uint32_t number_in(const uint8_t *bytes, size_t size, uint16_t type, size_t body,
-                          uint16_t wanted)
-{
-    struct nlmsghdr header;
-    size_t at = NLMSG_HDRLEN + NLMSG_ALIGN(body);
-    if (size < at)
-        return 0;
-    memcpy(&header, bytes, sizeof header);
-    if (header.nlmsg_type != type || header.nlmsg_len > size)
-        return 0;
-    while (header.nlmsg_len - at >= RTA_LENGTH(sizeof(uint32_t))) {
-        struct rtattr attribute;
-        uint32_t value;
-        memcpy(&attribute, bytes + at, sizeof attribute);
-        if (attribute.rta_len < sizeof attribute || attribute.rta_len > header.nlmsg_len - at)
-            return 0;
-        if (attribute.rta_type == wanted && attribute.rta_len == RTA_LENGTH(sizeof value)) {
-            memcpy(&value, bytes + at + RTA_LENGTH(0), sizeof value);
-            return value;
-        }
-        at += RTA_ALIGN(attribute.rta_len);
-        if (at > header.nlmsg_len)
-            return 0;
-    }
-    return 0;
-}
-
-/* Sends a netlink query and returns the size of the answer, or 0. It never waits, because the
- * kernel answers before send returns. */
-static size_t ask(const void *query, size_t size, uint8_t *answer, size_t capacity)
-{
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    if (fd < 0)
-        return 0;
-    ssize_t got = send(fd, query, size, 0);
-    if (got > 0)
-        got = recv(fd, answer, capacity, MSG_DONTWAIT);
-    close(fd);
-    return got > 0 ? (size_t)got : 0;
-}
-
 /* The machine may move to another cable or Wi-Fi network and keep its addresses. Only the kernel's
  * count of carrier changes shows this. It is read by netlink, because /sys may show another
  * namespace. */
 uint32_t os_net_carrier_changes(const char *interface)
 {
-    uint8_t answer[16384];
-    struct link_query query = {
-        .header = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct ifinfomsg)),
-                   .nlmsg_type = RTM_GETLINK,
-                   .nlmsg_flags = NLM_F_REQUEST},
-        .link = {.ifi_family = AF_UNSPEC, .ifi_index = (int)if_nametoindex(interface)}};
-    size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
-    return number_in(answer, size, RTM_NEWLINK, sizeof query.link, IFLA_CARRIER_CHANGES);
+    uint8_t answer[LINK_ANSWER_MAX];
+    return number_in(ask_link(interface, answer), IFLA_CARRIER_CHANGES);
 }
 
 void os_net_default_routes(struct os_net_routes *routes)
@@ -208,21 +237,51 @@ void os_net_default_routes(struct os_net_routes *routes)
     }
 }
 
+static struct os_net_route best_route4(struct best_route best)
+{
+    (void)each_line("/proc/net/route", route4_line, &best);
+    return best.route;
+}
+
+/* See os/os_net_tunnel.h for the host route. */
+static struct os_net_route find_lan_route()
+{
+    struct os_net_route route = best_route4((struct best_route){.lan_only = true});
+
+    if (route.interface[0] == 0 && best_route4((struct best_route){}).interface[0])
+        route = best_route4((struct best_route){.lan_only = true, .to_host = true});
+    return route;
+}
+
+static struct os_net_route with_carrier_changes(struct os_net_route route)
+{
+    if (route.interface[0])
+        route.carrier_changes = os_net_carrier_changes(route.interface);
+    return route;
+}
+
 struct os_net_route os_net_lan_route(void)
+{
+    return with_carrier_changes(find_lan_route());
+}
+
+struct os_net_route os_net_lan_route6()
 {
     struct best_route best = {.lan_only = true};
 
-    (void)each_line("/proc/net/route", route4_line, &best);
-    if (best.route.interface[0])
-        best.route.carrier_changes = os_net_carrier_changes(best.route.interface);
-    return best.route;
+    (void)each_line("/proc/net/ipv6_route", route6_line, &best);
+    return with_carrier_changes(best.route);
+}
+
+bool os_net_router_is_hidden()
+{
+    struct os_net_route any = best_route4((struct best_route){});
+    return any.interface[0] && is_tunnel(any.interface) && find_lan_route().interface[0] == 0;
 }
 
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
-    struct best_route best = {.lan_only = true};
-    (void)each_line("/proc/net/route", route4_line, &best);
-    best.lan_only = false;
+    struct best_route best = {.route = find_lan_route()};
     if (best.route.interface[0] == 0)
         (void)each_line("/proc/net/route", route4_line, &best);
     if (best.route.interface[0] == 0)
@@ -232,9 +291,8 @@ void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 
 struct os_net_lan os_net_lan(void)
 {
-    struct best_route best = {.lan_only = true};
+    struct best_route best = {.route = find_lan_route()};
     struct os_net_addresses addresses;
-    (void)each_line("/proc/net/route", route4_line, &best);
     struct os_net_lan lan = {.router = ppn_read_u32(best.route.gateway + 12)};
     if (best.route.interface[0] == 0 || os_net_addresses(&addresses, NULL) != PPN_OK)
         return lan;
@@ -263,7 +321,7 @@ void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
         (struct rtmsg){.rtm_family = AF_INET, .rtm_dst_len = 32, .rtm_flags = RTM_F_FIB_MATCH};
     os_net_message_add(&query, RTA_DST, far4 + 12, 4);
     size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
-    uint32_t index = number_in(answer, size, RTM_NEWROUTE, sizeof route, RTA_OIF);
+    uint32_t index = number_in(attributes_in(answer, size, RTM_NEWROUTE, sizeof route), RTA_OIF);
     memcpy(&route, answer + NLMSG_HDRLEN, sizeof route);
     if (index == 0 || route.rtm_dst_len > DEFAULT_BITS_MAX || if_indextoname(index, name) == NULL ||
         strcmp(name, "lo") == 0)

@@ -31,24 +31,9 @@ enum ppn_error os_net_put_vlan(const char *name, uint32_t parent, uint16_t id)
     return os_net_message_send(&message);
 }
 
-/* Returns the value of the first attribute of this type, or an empty slice. */
-static struct ppn_slice attribute(struct ppn_slice all, uint16_t type)
-{
-    struct rtattr one;
-
-    for (size_t at = 0; at + sizeof(one) <= all.size; at += RTA_ALIGN(one.rta_len)) {
-        memcpy(&one, all.data + at, sizeof(one));
-        if (one.rta_len < sizeof(one) || one.rta_len > all.size - at)
-            break;
-        if ((one.rta_type & NLA_TYPE_MASK) == type)
-            return ppn_slice(all.data + at + sizeof(one), one.rta_len - sizeof(one));
-    }
-    return (struct ppn_slice){0};
-}
-
 static bool attribute_is(struct ppn_slice all, uint16_t type, const void *value, size_t size)
 {
-    return ppn_slice_equal(attribute(all, type), ppn_slice(value, size));
+    return ppn_slice_equal(os_net_attribute(all, type), ppn_slice(value, size));
 }
 
 /* `body` is that of an RTM_NEWLINK message. A parent in another namespace may have the same index. */
@@ -61,9 +46,10 @@ static void take_if_wanted(struct ppn_slice body, uint32_t parent, uint16_t id,
         return;
 
     struct ppn_slice all = ppn_slice(body.data + sizeof(link), body.size - sizeof(link));
-    struct ppn_slice info = attribute(all, IFLA_LINKINFO), data = attribute(info, IFLA_INFO_DATA);
+    struct ppn_slice info = os_net_attribute(all, IFLA_LINKINFO),
+                     data = os_net_attribute(info, IFLA_INFO_DATA);
     if (!attribute_is(all, IFLA_LINK, &parent, sizeof(parent)) ||
-        attribute(all, IFLA_LINK_NETNSID).size > 0 ||
+        os_net_attribute(all, IFLA_LINK_NETNSID).size > 0 ||
         !attribute_is(info, IFLA_INFO_KIND, kind, sizeof(kind)) ||
         !attribute_is(data, IFLA_VLAN_PROTOCOL, &protocol, sizeof(protocol)) ||
         !attribute_is(data, IFLA_VLAN_ID, &id, sizeof(id)))
@@ -74,7 +60,7 @@ static void take_if_wanted(struct ppn_slice body, uint32_t parent, uint16_t id,
         return;
     vlan->index = (uint32_t)link.ifi_index;
     vlan->up = (link.ifi_flags & IFF_UP) != 0;
-    vlan->has_master = attribute(all, IFLA_MASTER).size > 0;
+    vlan->has_master = os_net_attribute(all, IFLA_MASTER).size > 0;
 }
 
 static void search_part(struct ppn_slice part, uint32_t parent, uint16_t id,

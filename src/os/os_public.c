@@ -7,16 +7,33 @@
 #include <strings.h>
 
 #include "base/endpoint.h"
+#include "base/slice.h"
 #include "os/os_address.h"
 
 bool os_address_is_public(const uint8_t address[static 16])
 {
-    uint8_t first = address[12], second = address[13];
+    static const struct {
+        uint32_t first, bits;
+    } others[] = {
+        {0x00000000, 8},  /* "this network" */
+        {0x0a000000, 8},  /* 10.0.0.0, private */
+        {0x64400000, 10}, /* 100.64.0.0, behind a carrier's NAT */
+        {0x7f000000, 8},  /* loopback */
+        {0xa9fe0000, 16}, /* 169.254.0.0, link-local */
+        {0xac100000, 12}, /* 172.16.0.0, private */
+        {0xc0000000, 24}, /* 192.0.0.0, which a phone's hotspot uses on an IPv6-only carrier */
+        {0xc0a80000, 16}, /* 192.168.0.0, private */
+        {0xc6120000, 15}, /* 198.18.0.0, for benchmarks; VMs and VPN clients use it too */
+        {0xe0000000, 3},  /* multicast and reserved */
+    };
     if (!ppn_address_is_ipv4(address))
         return (address[0] & 0xe0) == 0x20;
-    return first != 0 && first != 10 && first != 127 && first < 224 &&
-           !(first == 100 && (second & 0xc0) == 64) && !(first == 169 && second == 254) &&
-           !(first == 172 && (second & 0xf0) == 16) && !(first == 192 && second == 168);
+
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++) {
+        if ((ppn_read_u32(address + 12) ^ others[i].first) >> (32 - others[i].bits) == 0)
+            return false;
+    }
+    return true;
 }
 
 bool os_endpoint_of(const struct sockaddr *from, struct ppn_endpoint *endpoint)

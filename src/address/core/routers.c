@@ -30,7 +30,8 @@ static void put_first(struct routers_record *record, uint32_t fingerprint, uint3
 
 void routers_accept(struct routers *routers, const struct routers_view *view)
 {
-    put_first(&routers->record, view->fingerprint, view->network);
+    if (!view->hidden)
+        put_first(&routers->record, view->fingerprint, view->network);
     routers->record.link = view->link;
     if (routers->record.refused == view->fingerprint)
         routers->record.refused = 0;
@@ -155,7 +156,7 @@ static enum routers_reason reason_to_add(const struct routers *routers,
 {
     const struct routers_record *record = &routers->record;
 
-    if (knows(record, view->fingerprint) || record->refused == view->fingerprint)
+    if (view->hidden || knows(record, view->fingerprint) || record->refused == view->fingerprint)
         return ROUTERS_NOT_ADDED;
     if (!record->recorded && (view->answered || routers->steady_ms >= ROUTERS_ROUTERLESS_MS))
         return ROUTERS_FIRST;

@@ -13,6 +13,7 @@
  *   1. Behind a router that answers and is not in the list, the state is UNKNOWN.
  *   2. A router enters the list only for one of the reasons in enum routers_reason.
  *   3. While no router answers, a new link is closed until something else identifies it.
+ *   4. A hidden router never enters the list, because it looks the same on every network.
  *
  *   event                                        state
  *   the router reboots, or the lease expires     ASSUMED, because the link is the same
@@ -21,6 +22,7 @@
  *                                                machines have found each other
  *   the router is a VM of this machine           KNOWN, although a machine never hears its own VMs
  *   the network has never had a router           ASSUMED; KNOWN after an hour
+ *   a VPN client hides the router                ASSUMED on the same link; otherwise WAITING
  *   a laptop leaves, and returns                 UNKNOWN, and then KNOWN at the first reply
  *   the router is replaced                       UNKNOWN, until all the LAN's machines are adjacent */
 
@@ -76,9 +78,11 @@ struct routers_member {
 struct routers_view {
     uint64_t link; /* changes whenever the cable or Wi-Fi is disconnected; 0: there is none */
     uint32_t network;
-    /* Without an answer, the fingerprint is that of the gateway's address alone. */
+    /* Without an answer, the fingerprint is that of the gateway's address alone. A hidden router's
+     * differs from that of a network without a gateway. */
     uint32_t fingerprint;
     bool answered;
+    bool hidden;           /* a VPN client has removed every route that names the router */
     bool is_public;        /* the network has public addresses, so no other network has the same */
     bool is_pool_vm;       /* the answer came from a VM's LAN interface */
     uint32_t guest_router; /* the fingerprint of a VM here that uses the gateway's address, or 0 */

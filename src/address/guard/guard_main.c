@@ -105,7 +105,8 @@ static void step(void *context)
 {
     struct guard *guard = context;
     const struct os_net_lan lan = os_net_lan();
-    struct routers_view view = router_probe_read(&guard->input.probe, &lan);
+    struct routers_view view =
+        router_probe_read(&guard->input.probe, &lan, guard->core.record.link);
 
     view.guests = guard->input.guests;
     view.guest_count = guard->input.guest_count;

@@ -6,7 +6,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 
@@ -58,35 +57,15 @@ bool cli_encryption_ask(const json_t *state)
     return word[0] == '\0' ? usual : strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0;
 }
 
-static bool all_are_alive(const json_t *state, const char *)
+bool cli_encryption_is_interactive(const struct cli *cli)
 {
-    const json_t *nodes = json_object_get(state, "nodes");
-
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (!cli_flag(json_array_get(nodes, i), "alive"))
-            return false;
-    return true;
-}
-
-/* A machine that has just joined may not have reported its swap yet. */
-int cli_encryption_accept(struct cli *cli)
-{
-    json_auto_t *state =
-        cli_encryption_await(cli, cli_fetch(cli, "/v1/encryption"), all_are_alive, NULL);
-    bool has_swap = ppn_json_item(json_object_get(state, "nodes"), "opens", "swap") != NULL;
-    int code = cli_encryption_on(cli, !has_swap, false);
-
-    if (code == CLI_OK && has_swap)
-        (void)puts("New VMs stay unencrypted, so that every machine can still run them. When no "
-                   "machine has\n"
-                   "unencrypted swap, run: sudo ppn encryption on --default");
-    return code;
+    return !cli->json && cli->terminal && isatty(STDIN_FILENO) == 1;
 }
 
 /* With --node, the phrase would be entered on another machine than the one that gets the key. */
 json_t *cli_encryption_before_join(struct cli *cli)
 {
-    bool asks = !cli->json && cli->terminal && cli->tunnel == NULL && isatty(STDIN_FILENO) == 1;
+    bool asks = cli_encryption_is_interactive(cli) && cli->tunnel == NULL;
     return asks ? cli_fetch(cli, "/v1/encryption") : NULL;
 }
 

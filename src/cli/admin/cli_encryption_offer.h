@@ -12,9 +12,8 @@ bool cli_encryption_may_offer(const json_t *state);
  * input means no. */
 bool cli_encryption_ask(const json_t *state);
 
-/* Switches encryption on after a yes. New VMs are encrypted only if no machine has unencrypted swap,
- * because such a machine would neither run nor replicate them. */
-int cli_encryption_accept(struct cli *cli);
+/* Whether a person reads the output, and can answer a question. */
+bool cli_encryption_is_interactive(const struct cli *cli);
 
 /* Returns the state for cli_encryption_ask_after_join, or NULL if nobody could answer a question. */
 json_t *cli_encryption_before_join(struct cli *cli);

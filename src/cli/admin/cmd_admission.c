@@ -310,7 +310,7 @@ static int cmd_admit(struct cli *cli)
     if (code == CLI_OK && !cli->json && isatty(STDERR_FILENO) == 1)
         cli_encryption_joined(cli, who);
     if (code == CLI_OK && cli_encryption_ask_after_join(cli, before))
-        code = cli_encryption_accept(cli);
+        code = cli_encryption_accept(cli, false);
     return code;
 }
 

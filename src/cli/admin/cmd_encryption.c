@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/admin/cli_backup_key.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/admin/cli_encryption_offer.h"
 #include "cli/admin/device_unlock.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
@@ -137,6 +139,35 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
     return code;
 }
 
+static bool all_are_alive(const json_t *state, const char *)
+{
+    const json_t *nodes = json_object_get(state, "nodes");
+
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (!cli_flag(json_array_get(nodes, i), "alive"))
+            return false;
+    return true;
+}
+
+/* A machine that has just joined may not have reported its swap yet. */
+int cli_encryption_accept(struct cli *cli, bool new_phrase)
+{
+    json_auto_t *state = cli_fetch(cli, "/v1/encryption");
+    if (cli_encryption_may_offer(state))
+        state = cli_encryption_await(cli, state, all_are_alive, NULL);
+
+    bool has_swap = ppn_json_item(json_object_get(state, "nodes"), "opens", "swap") != NULL;
+    int code = cli_encryption_on(cli, !has_swap, new_phrase);
+
+    if (code == CLI_OK && has_swap)
+        (void)printf("New VMs stay unencrypted, so that every machine can still run them. When no "
+                     "machine has\n"
+                     "unencrypted swap, %s\n",
+                     host_runs_os() ? "select \"Encrypt new VMs\" under Settings in the web UI."
+                                    : "run: sudo ppn encryption on --default");
+    return code;
+}
+
 /* Posts `body` unless it is NULL, and prints the state of encryption. */
 static int show(struct cli *cli, json_t *body)
 {
@@ -161,18 +192,24 @@ static int name_helpers(struct cli *cli, bool any, int count, char **names)
     return show(cli, json_pack("{so}", "helpers", list));
 }
 
-/* Without an option, a pool that has a key keeps its default. */
-static int switch_on(struct cli *cli, bool changes, bool by_default, bool new_phrase)
-{
-    json_auto_t *state = changes ? NULL : cli_fetch(cli, "/v1/encryption");
-    bool on = cli_flag(state, "on");
-    return on ? show(cli, NULL) : cli_encryption_on(cli, by_default, new_phrase);
-}
-
 static struct {
     bool by_default, not_by_default, new_phrase, any, yes, phrase, refuse;
     const char *words;
 } given;
+
+/* Without an option, a pool that has a key keeps its default. A script always gets encrypted VMs,
+ * because it would not notice the message that they stay unencrypted. */
+static int switch_on(struct cli *cli)
+{
+    if (given.by_default || given.not_by_default)
+        return cli_encryption_on(cli, given.by_default, given.new_phrase);
+
+    json_auto_t *state = cli_fetch(cli, "/v1/encryption");
+    if (cli_flag(state, "on") && !given.new_phrase)
+        return show(cli, NULL);
+    return cli_encryption_is_interactive(cli) ? cli_encryption_accept(cli, given.new_phrase)
+                                              : cli_encryption_on(cli, true, given.new_phrase);
+}
 
 static int run_encryption(struct cli *cli)
 {
@@ -184,7 +221,7 @@ static int run_encryption(struct cli *cli)
     if (count == 0 && !given.any && !for_on)
         return cli_finish(show(cli, NULL));
     if (count == 1 && strcmp(word, "on") == 0 && !given.any)
-        return cli_finish(switch_on(cli, for_on, !given.not_by_default, given.new_phrase));
+        return cli_finish(switch_on(cli));
     if (strcmp(word, "helpers") == 0 && !for_on)
         return cli_finish(name_helpers(cli, given.any, count - 1, cli->args + 1));
     if (count == 1 && strcmp(word, "rotate") == 0 && !given.any && !for_on)
@@ -203,7 +240,8 @@ static const struct cli_option encryption_options[] = {
                        "machine was stolen"},
     {"helpers NODE...", .help = "let only these machines help the others to unlock their disks; "
                                 "choose machines in another building"},
-    {"--default", "encrypt new VMs by default (the initial setting)", .flag = &given.by_default},
+    {"--default", "encrypt new VMs by default, even if a machine has unencrypted swap",
+     .flag = &given.by_default},
     {"--no-default", "encrypt only the VMs created with ppn run --encrypt",
      .flag = &given.not_by_default},
     {"--new-recovery-phrase",

@@ -125,7 +125,7 @@ int setup_encryption_apply(struct cli *cli, const struct setup_encryption *choic
     bool sets = accepted || (choice->sets_default && (choice->by_default || on));
     int code = settle_swap(cli, choice->swap, asks && (on || sets));
     if (code == CLI_OK && sets)
-        code = accepted ? cli_encryption_accept(cli) : set_default(cli, choice->by_default);
+        code = accepted ? cli_encryption_accept(cli, false) : set_default(cli, choice->by_default);
     if (code != CLI_OK && sets)
         (void)fprintf(stderr, "The rest is set up. To try that again: %s\n",
                       host_runs_os() ? "press p, then e" : "sudo ppn setup");

@@ -4,7 +4,7 @@
 #include "address/core/routers.h"
 #include "base/random.h"
 
-enum { OFFICE = 1, HOTEL, NEW, ROUTER_VM, SILENT }; /* fingerprints */
+enum { OFFICE = 1, HOTEL, NEW, ROUTER_VM, SILENT, HIDDEN }; /* fingerprints */
 enum { NETWORK = 0x0a000000, BRANCH = 0x0a000100 };
 
 static struct routers routers;
@@ -27,7 +27,8 @@ static enum ppn_router_state after(int seconds)
 static void hear(uint32_t router)
 {
     view.fingerprint = router;
-    view.answered = router != SILENT;
+    view.answered = router != SILENT && router != HIDDEN;
+    view.hidden = router == HIDDEN;
 }
 
 static void plug_in(uint32_t router)
@@ -232,6 +233,29 @@ Test(routers, a_network_without_a_router_is_recorded_too)
     cr_expect_eq(after(3), PPN_ROUTER_KNOWN);
     hear(HOTEL);
     cr_expect_eq(after(60), PPN_ROUTER_UNKNOWN);
+}
+
+Test(routers, an_upgrade_behind_a_vpn_waits_for_the_real_router)
+{
+    plug_in(HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_ASSUMED);
+    hear(SILENT);
+    cr_expect_eq(after(60), PPN_ROUTER_ASSUMED);
+    hear(OFFICE);
+    cr_expect(after(0) == PPN_ROUTER_KNOWN && added == ROUTERS_FIRST);
+    plug_in(HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
+}
+
+Test(routers, a_hidden_router_is_accepted_for_one_link_only)
+{
+    join_office(0);
+    plug_in(HIDDEN);
+    routers_accept(&routers, &view);
+    restart();
+    cr_expect_eq(after(60), PPN_ROUTER_ASSUMED);
+    plug_in(HIDDEN);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING);
 }
 
 Test(routers, a_full_list_keeps_the_routers_in_use)

@@ -293,6 +293,8 @@ Test(host, a_rented_machine_is_told_from_ones_own)
         {"Microsoft Corporation", "Virtual Machine", "7783-7084-3265-9085-8269-3286-77", false,
          "azure"},
         {"Microsoft Corporation", "Surface Pro 7", "", false, ""},
+        {"Microsoft Corporation", "Surface Studio", "", true, ""}, /* on a campus */
+        {"Microsoft Corporation", "Virtual Machine", "", true, "vps"},
         {"DigitalOcean", "Droplet", "", false, "digitalocean"},
         {"Hetzner", "vServer", "", false, "hetzner"},
         {"OpenStack Foundation", "OpenStack Nova", "", false, "openstack"}, /* OVH */
@@ -317,23 +319,18 @@ Test(host, a_rented_machine_is_told_from_ones_own)
     }
 }
 
-Test(host, public_addresses)
+Test(host, a_vm_on_a_laptop_is_not_a_vps)
 {
-    static const struct {
-        uint8_t first, second;
-        bool is_public;
-    } cases[] = {{192, 168, false}, {10, 9, false},  {172, 20, false}, {100, 100, false},
-                 {169, 254, false}, {192, 0, true},  {172, 32, true},  {203, 0, true},
-                 {100, 128, true},  {224, 0, false}, {127, 0, false}};
-    uint8_t address[16] = {[10] = 0xff, [11] = 0xff, [15] = 7};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        address[12] = cases[i].first;
-        address[13] = cases[i].second;
-        cr_expect_eq(host_public_ipv4(address), cases[i].is_public, "%d.%d", cases[i].first,
-                     cases[i].second);
-    }
-    address[0] = 0x20;
-    cr_expect_not(host_public_ipv4(address), "IPv6");
+    char cloud[PPN_CLOUD_MAX + 1];
+    plant("/sys/class/dmi/id/sys_vendor", "VMware, Inc.");
+    plant("/sys/class/power_supply/BAT1/type", "Battery");
+    plant("/sys/class/power_supply/BAT1/present", "0");
+    host_cloud(root, true, cloud);
+    cr_expect_str_eq(cloud, "vps", "a hypervisor may show an empty battery slot");
+
+    plant("/sys/class/power_supply/BAT1/present", "1");
+    host_cloud(root, true, cloud);
+    cr_expect_str_eq(cloud, "");
 }
 
 Test(host, the_real_machine_fills_a_profile)

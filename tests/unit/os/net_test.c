@@ -6,6 +6,7 @@
 #include "os/os_arp.h"
 #include "os/os_child.h"
 #include "os/os_net.h"
+#include "os/os_net_tunnel.h"
 #include "os/os_udp.h"
 #include "os_test.h"
 
@@ -151,6 +152,65 @@ Test(net, default_routes_tell_one_network_from_another)
     cr_assert_str_eq(now.ipv4.interface, "w1");
     cr_assert_eq(memcmp(now.ipv4.gateway, (uint8_t[16]){0}, 16), 0, "a default route on the link");
     os_net_watch_close(watch);
+    rig_close(&rig);
+}
+
+static void connect_cable(struct rig *rig)
+{
+    if (!os_process_is_root() || unshare(CLONE_NEWNET) != 0)
+        cr_skip_test("needs root for a network namespace");
+    rig_open(rig);
+    ip(rig, "link add w0 up type veth peer name w1");
+    ip(rig, "link set w1 up");
+    ip(rig, "address add 192.168.7.2/24 dev w0");
+    ip(rig, "route add default via 192.168.7.1");
+}
+
+static bool lan_route_is(const struct os_net_route *wanted)
+{
+    struct os_net_route now = os_net_lan_route();
+    return memcmp(&now, wanted, sizeof now) == 0;
+}
+
+Test(net, a_vpn_that_replaces_the_default_route_leaves_the_router_known)
+{
+    struct rig rig;
+    connect_cable(&rig);
+    struct os_net_route before = os_net_lan_route(), none = {};
+    cr_assert(route_is(&before, "w0", "192.168.7.1", "::"));
+
+    ip(&rig, "route add 10.5.0.7 via 192.168.7.254");
+    ip(&rig, "route add 203.0.113.9 via 192.168.7.1");
+    ip(&rig, "tuntap add vpn mode tun");
+    ip(&rig, "link set vpn up");
+    ip(&rig, "route replace default dev vpn");
+    cr_expect(lan_route_is(&before));
+    cr_expect_eq(os_net_lan().address, 0xc0a80702);
+    cr_expect_not(os_net_router_is_hidden());
+
+    ip(&rig, "route del 203.0.113.9");
+    cr_expect(lan_route_is(&none), "the route to a private host may use another gateway");
+    cr_expect(os_net_router_is_hidden());
+
+    ip(&rig, "route add 203.0.113.9 via 192.168.7.1");
+    ip(&rig, "link del vpn");
+    cr_expect(lan_route_is(&none), "without a VPN, a host route is not a default route");
+    cr_expect_not(os_net_router_is_hidden());
+    rig_close(&rig);
+}
+
+Test(net, a_tap_device_is_not_the_lan)
+{
+    struct rig rig;
+    connect_cable(&rig);
+    ip(&rig, "route add default via 192.168.7.1 metric 100");
+    struct os_net_route before = os_net_lan_route();
+
+    ip(&rig, "tuntap add vpn mode tap");
+    ip(&rig, "link set vpn up");
+    ip(&rig, "address add 10.8.0.2/24 dev vpn");
+    ip(&rig, "route replace default via 10.8.0.1");
+    cr_expect(lan_route_is(&before));
     rig_close(&rig);
 }
 

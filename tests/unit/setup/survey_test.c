@@ -88,12 +88,14 @@ Test(survey, knows_private_hosts)
 
 Test(survey, knows_public_addresses)
 {
-    const char *addresses[] = {"198.51.100.9", "172.32.0.1",  "2001:db8::1", "10.0.0.1",
-                               "172.31.0.1",   "192.168.1.1", "100.64.0.1",  "127.0.0.1",
-                               "169.254.0.1",  "fd00::1",     "fe80::1",     "::"};
+    const char *addresses[] = {"198.51.100.9", "172.32.0.1",   "2001:db8::1", "192.0.2.7",
+                               "100.128.0.7",  "198.17.255.1", "198.20.0.1",  "10.0.0.1",
+                               "172.31.0.1",   "192.168.1.1",  "100.64.0.1",  "127.0.0.1",
+                               "169.254.0.1",  "224.0.0.7",    "192.0.0.2",   "198.18.0.1",
+                               "198.19.255.1", "fd00::1",      "fe80::1",     "::"};
     for (size_t i = 0; i < sizeof(addresses) / sizeof(addresses[0]); i++) {
         struct ppn_endpoint endpoint;
         cr_assert_eq(os_endpoint_parse(addresses[i], 1, &endpoint), PPN_OK);
-        cr_expect_eq(os_address_is_public(endpoint.address), i < 3, "%s", addresses[i]);
+        cr_expect_eq(os_address_is_public(endpoint.address), i < 7, "%s", addresses[i]);
     }
 }

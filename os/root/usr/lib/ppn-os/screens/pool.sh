@@ -44,14 +44,7 @@ offer_encryption() {
         "phrase now. After that, the machines unlock each other."
     echo
     ask "Encrypt new VMs? [Y/n]" && [[ ${answer,,} != n* ]] || return
-    # A machine with unencrypted swap would neither run nor replicate encrypted VMs.
-    if ppn encryption --json | jq -e 'any(.nodes[]; .opens == "swap")' >/dev/null; then
-        paragraph "Another machine has unencrypted swap, so new VMs stay unencrypted. To fix that, see Settings," \
-            "Encryption in the web UI."
-        is_owner && ppn encryption on --no-default
-    else
-        is_owner && ppn encryption on
-    fi
+    is_owner && ppn encryption on
     pause
 }
 
