@@ -19,6 +19,7 @@
 
 enum {
     CHECK_S = 5,
+    FIRST_FAILOVER_EPOCH = 2,
     SOON_MS = 500,
     ASK_AGAIN_S = 600,
     MEMBERS_TIMEOUT_S = 600, /* for those that are down, from the daemon's start */
@@ -233,17 +234,23 @@ static const json_t *last_takeover(const json_t *tasks, const struct ppn_vm_info
     return last;
 }
 
-/* A later failover says nothing about the disk. Only one that began the VM's second epoch is
- * certainly not a later one. */
-static void check_asides(const struct node_flows *flows, const json_t *tasks)
+/* A later failover says nothing about the disk, and an earlier one makes it look written since. The
+ * VM's first failover cannot be a later one. A silent member may know a later one than `task`, so a
+ * disk that is accounted for waits for that member. */
+static void check_asides(const struct node_divergence *divergence)
 {
     static struct ppn_vm_info infos[PPN_VMS_MAX];
+    const struct node_flows *flows = divergence->flows;
     uint32_t count = vm_host_list(flows->host, infos, PPN_VMS_MAX);
     for (const struct ppn_vm_info *old = infos; old < infos + count; old++) {
-        const json_t *task = is_aside(flows->pool, old) ? last_takeover(tasks, old) : NULL;
-        if (task != NULL)
-            evaluate_by_task(flows, old, task);
-        if (result_epoch(task) == 2)
+        const json_t *task =
+            is_aside(flows->pool, old) ? last_takeover(divergence->takeovers, old) : NULL;
+        if (task == NULL || (divergence->incomplete && !was_interrupted(task) &&
+                             vm_host_is_accounted(flows->host, &old->id)))
+            continue;
+
+        evaluate_by_task(flows, old, task);
+        if (result_epoch(task) == FIRST_FAILOVER_EPOCH)
             note_compared(flows, old);
     }
 }
@@ -256,15 +263,21 @@ static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *an
     divergence->incomplete |= answer == NULL;
     if (answer == NULL && node_member_alive(pool, member))
         divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(CHECK_S));
-    for (size_t i = 0; i < json_array_size(tasks); i++)
-        check_task(divergence, json_array_get(tasks, i));
-    check_asides(divergence->flows, tasks);
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        json_t *task = json_array_get(tasks, i);
+        check_task(divergence, task);
+        if (is_takeover(task, &(struct ppn_request_id){}))
+            divergence->incomplete |= json_array_append(divergence->takeovers, task) != 0;
+    }
     return true;
 }
 
 static void on_surveyed(void *context)
 {
-    ((struct node_divergence *)context)->survey = NULL;
+    struct node_divergence *divergence = context;
+    divergence->survey = NULL;
+    check_asides(divergence);
+    (void)json_array_clear(divergence->takeovers);
 }
 
 static uint64_t digest_of(const void *id, size_t size)
@@ -381,6 +394,7 @@ static void check_all(void *context)
 void node_divergence_open(struct node_divergence *divergence, const struct node_flows *flows)
 {
     divergence->flows = flows;
+    divergence->takeovers = json_array();
     os_timer_init(&divergence->timer, flows->pool->loop, check_all, divergence);
     os_timer_init(&divergence->own, flows->pool->loop, check_own, divergence);
     os_timer_after(&divergence->timer, ppn_seconds(CHECK_S));
@@ -392,4 +406,5 @@ void node_divergence_close(struct node_divergence *divergence)
     os_timer_stop(&divergence->own);
     if (divergence->survey != NULL)
         node_survey_cancel(divergence->survey);
+    json_decref(divergence->takeovers);
 }
