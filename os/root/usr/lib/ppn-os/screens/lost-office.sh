@@ -41,6 +41,10 @@ find_lost() {
     done
 }
 
+only_on() { # MACHINE
+    ppn what-if --json -- "$1" | jq -r '.node as $node | (.only_there[] | "Only on \($node): \(.text)"), .only_there_note // empty'
+}
+
 # The lost machines are revoked before the pool's key is entered, so that no other machine can receive that key. --force
 # is needed because a rented machine cannot confirm that this machine has the latest admission log.
 fail_over_lost() {
@@ -49,7 +53,7 @@ fail_over_lost() {
         { paragraph "This machine does not have the admin key. Press p and then a to give it the key."; return 1; }
     find_lost || return
     if ((${#lost[@]} > 0)); then
-        for node in "${lost[@]}"; do ppn what-if -- "$node" 2>&1; done | printable | show_in_pages
+        for node in "${lost[@]}"; do only_on "$node"; done | printable | show_in_pages
         paragraph "These machines seem to be lost: ${lost[*]}. If all of them are permanently lost, they are removed from" \
             "the pool, and their VMs start from their replicas. If one is only switched off, switch it on instead."
         echo
