@@ -207,6 +207,9 @@ class Checks:
         alarms = [one for one in problems if one["code"] in DAMAGE_CODES
                   and not (one["code"] == "backup-damaged" and self.has_damaged_backups)
                   and not (one["code"] == "vm-diverged" and one["subject"]["id"].startswith(diverged))]
+        # The repair of a replica keeps the damaged state as a recovery point, and a failover makes that a snapshot.
+        alarms = [one for one in alarms if one["code"] != "snapshot-damaged" or one["subject"]["id"] not in self.decayed
+                  or not one["values"]["snapshot"].startswith("recovery-")]
         false = [one for one in alarms if one["subject"]["name"] not in self.view.vms.keys() - healthy.keys()]
         false += [f"{name} was repaired" for name, vm in healthy.items() if vm.get("repairs")]
         false += [one for one in problems
