@@ -168,7 +168,8 @@ enum ppn_error vm_seed_update_lan(struct ppn_slice old, const struct vm_seed_lan
     vm_seed_vlan_text(lan->vlan, id);
     const char *vlan = lan->sets_vlan && !equals(find(&seed, VM_SEED_VLAN_FILE), id) ? id : NULL;
     const char *rule = lan->drops_tags ? VM_SEED_TAGS_DROP : "";
-    const char *tags = lan->sets_tags && !equals(find(&seed, VM_SEED_TAGS_FILE), rule) ? rule : NULL;
+    const char *tags =
+        lan->sets_tags && !equals(find(&seed, VM_SEED_TAGS_FILE), rule) ? rule : NULL;
 
     bool current = configures(network, mac);
     bool allowed = !lan->sealed || mac[0] == '\0' || strcmp(mac, approved) == 0 ||
