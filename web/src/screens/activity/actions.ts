@@ -40,6 +40,7 @@ const VMS = {
   "add image": `add ${IMAGE}`,
   "fetch image": `fetch ${IMAGE}`,
   "remove image": `remove ${IMAGE}`,
+  "share image": `share ${IMAGE}`,
   "repair image": `repair ${IMAGE}`,
   "cancel task": "cancel a task for {subject:a VM or machine}",
 };
