@@ -280,11 +280,6 @@ void api_list_add_port(struct api_request *request, const struct api_port_view *
     list_add(request, api_json_port(port));
 }
 
-void api_list_add_join(struct api_request *request, const struct api_join_view *join)
-{
-    list_add(request, api_json_join(join));
-}
-
 void api_list_add_entry(struct api_request *request, const struct api_log_entry_view *entry)
 {
     list_add(request, api_json_entry(entry));

@@ -135,7 +135,6 @@ void api_list_begin(struct api_request *request, enum api_list list);
 void api_list_add_node(struct api_request *request, const struct api_node_view *node);
 void api_list_add_vm(struct api_request *request, const struct api_vm_view *vm);
 void api_list_add_port(struct api_request *request, const struct api_port_view *port);
-void api_list_add_join(struct api_request *request, const struct api_join_view *join);
 void api_list_add_entry(struct api_request *request, const struct api_log_entry_view *entry);
 void api_list_add_image(struct api_request *request, const struct api_image_view *image);
 void api_list_add_row(struct api_request *request, const struct api_placement_row *row);

@@ -425,7 +425,7 @@ static void joins(void *context, struct api_request *request)
         .words = "one two three four five six"};
     (void)context;
     api_list_begin(request, API_LIST_JOINS);
-    api_list_add_join(request, &n9);
+    api_list_add_json(request, api_json_join(&n9));
     api_list_end(request);
 }
 
