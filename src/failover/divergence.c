@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/json.h"
+#include "base/number.h"
 #include "failover/takeover_verdict.h"
 #include "failover/unconfirmed_runs.h"
 #include "node/api/survey.h"
@@ -19,7 +20,6 @@
 
 enum {
     CHECK_S = 5,
-    FIRST_FAILOVER_EPOCH = 2,
     SOON_MS = 500,
     ASK_AGAIN_S = 600,
     MEMBERS_TIMEOUT_S = 600, /* for those that are down, from the daemon's start */
@@ -214,44 +214,34 @@ static void check_task(struct node_divergence *divergence, const json_t *task)
     }
 }
 
-/* A disk that was set aside has lost its VM's id and epoch, but has the same name, and the same
- * time in its id (vm_aside_id). Returns the last takeover of such a VM among `tasks`, or NULL. */
-static const json_t *last_takeover(const json_t *tasks, const struct ppn_vm_info *aside)
+/* A disk that was set aside has lost its VM's id, but has the same name, and the same time in its id
+ * (vm_aside_id). Only the takeover that ended its epoch counts: an earlier one makes it look written
+ * since, and a later one hides a write. An unknown epoch counts as the first, which at worst keeps
+ * the disk. */
+static bool has_left_aside(const struct node_flows *flows, const json_t *task,
+                           const struct ppn_vm_info *aside)
 {
-    const json_t *last = NULL;
+    uint64_t epoch = ppn_max(vm_host_record(flows->host, &aside->id)->aside_epoch, 1);
+    struct ppn_request_id id;
     int64_t aside_ms, vm_ms;
-    if (!ppn_request_id_time(&aside->id, &aside_ms))
-        return NULL;
-
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        const json_t *task = json_array_get(tasks, i);
-        struct ppn_request_id id;
-        if (is_takeover(task, &id) && ppn_request_id_time(&id, &vm_ms) && vm_ms == aside_ms &&
-            strcmp(ppn_json_text(task, "subject"), aside->config.name) == 0 &&
-            result_epoch(task) > result_epoch(last))
-            last = task;
-    }
-    return last;
+    return is_takeover(task, &id) && result_epoch(task) == epoch + 1 &&
+           ppn_request_id_time(&aside->id, &aside_ms) && ppn_request_id_time(&id, &vm_ms) &&
+           vm_ms == aside_ms && strcmp(ppn_json_text(task, "subject"), aside->config.name) == 0;
 }
 
-/* A later failover says nothing about the disk, and an earlier one makes it look written since. The
- * VM's first failover cannot be a later one. A silent member may know a later one than `task`, so a
- * disk that is accounted for waits for that member. */
-static void check_asides(const struct node_divergence *divergence)
+static void check_asides(const struct node_flows *flows, const json_t *tasks)
 {
     static struct ppn_vm_info infos[PPN_VMS_MAX];
-    const struct node_flows *flows = divergence->flows;
     uint32_t count = vm_host_list(flows->host, infos, PPN_VMS_MAX);
     for (const struct ppn_vm_info *old = infos; old < infos + count; old++) {
-        const json_t *task =
-            is_aside(flows->pool, old) ? last_takeover(divergence->takeovers, old) : NULL;
-        if (task == NULL || (divergence->incomplete && !was_interrupted(task) &&
-                             vm_host_is_accounted(flows->host, &old->id)))
-            continue;
+        for (size_t i = 0; is_aside(flows->pool, old) && i < json_array_size(tasks); i++) {
+            const json_t *task = json_array_get(tasks, i);
+            if (!has_left_aside(flows, task, old))
+                continue;
 
-        evaluate_by_task(flows, old, task);
-        if (result_epoch(task) == FIRST_FAILOVER_EPOCH)
+            evaluate_by_task(flows, old, task);
             note_compared(flows, old);
+        }
     }
 }
 
@@ -263,21 +253,15 @@ static bool on_tasks(void *context, const struct ppn_node_id *member, json_t *an
     divergence->incomplete |= answer == NULL;
     if (answer == NULL && node_member_alive(pool, member))
         divergence->ask_at = ppn_after(os_now(pool->loop), ppn_seconds(CHECK_S));
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        json_t *task = json_array_get(tasks, i);
-        check_task(divergence, task);
-        if (is_takeover(task, &(struct ppn_request_id){}))
-            divergence->incomplete |= json_array_append(divergence->takeovers, task) != 0;
-    }
+    for (size_t i = 0; i < json_array_size(tasks); i++)
+        check_task(divergence, json_array_get(tasks, i));
+    check_asides(divergence->flows, tasks);
     return true;
 }
 
 static void on_surveyed(void *context)
 {
-    struct node_divergence *divergence = context;
-    divergence->survey = NULL;
-    check_asides(divergence);
-    (void)json_array_clear(divergence->takeovers);
+    ((struct node_divergence *)context)->survey = NULL;
 }
 
 static uint64_t digest_of(const void *id, size_t size)
@@ -394,7 +378,6 @@ static void check_all(void *context)
 void node_divergence_open(struct node_divergence *divergence, const struct node_flows *flows)
 {
     divergence->flows = flows;
-    divergence->takeovers = json_array();
     os_timer_init(&divergence->timer, flows->pool->loop, check_all, divergence);
     os_timer_init(&divergence->own, flows->pool->loop, check_own, divergence);
     os_timer_after(&divergence->timer, ppn_seconds(CHECK_S));
@@ -406,5 +389,4 @@ void node_divergence_close(struct node_divergence *divergence)
     os_timer_stop(&divergence->own);
     if (divergence->survey != NULL)
         node_survey_cancel(divergence->survey);
-    json_decref(divergence->takeovers);
 }

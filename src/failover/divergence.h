@@ -31,8 +31,6 @@
  *   no member has that task           the disk is kept, unless it is accounted for. Members that
  *                                     are down get ten minutes, and trash ages only by the hour */
 
-#include <jansson.h>
-
 #include "base/vm.h"
 #include "os/os_loop.h"
 
@@ -44,8 +42,7 @@ struct node_divergence {
     struct os_timer timer; /* checks the VMs of all members */
     struct os_timer own;   /* checks this node's VMs */
     struct node_survey *survey;
-    json_t *takeovers; /* the tasks of that kind in the survey's answers so far */
-    uint64_t asked;    /* a digest of the old disks and the members at the last survey */
+    uint64_t asked; /* a digest of the old disks and the members at the last survey */
     struct ppn_instant ask_at;
     bool incomplete; /* a member or a task has yet to give its answer to the last survey */
 };

@@ -80,6 +80,8 @@ struct vm_record {
     uint64_t unconfirmed_epoch;
     /* The epoch in which no such run can have gone unnoticed, or 0. Older releases noticed none. */
     uint64_t accounted_epoch;
+    /* For a disk that was set aside: the epoch that it had. It is 0 if an older release did that. */
+    uint64_t aside_epoch;
 };
 
 /* Turns a copy of a VM's record into the record of a new entry in the trash. */

@@ -72,6 +72,7 @@ enum ppn_error vm_restore(struct vm *vm, const char *name, struct vm_update *upd
     vm->record.status.protection.rewound_vm[0] = '\0';
     vm->record.replica_source = (struct ppn_node_id){0};
     vm->record.unconfirmed_epoch = 0;
+    vm->record.aside_epoch = 0;
     vm->record.config.revision++;
     vm_set_reason(vm, NULL);
     vm_change(vm, PPN_VM_STOPPED, update);

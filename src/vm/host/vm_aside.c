@@ -47,6 +47,7 @@ void vm_aside_record(struct vm_record *record, const struct ppn_request_id *fold
         return;
     bool accounted = is_accounted(record);
     record->id = aside;
+    record->aside_epoch = ppn_vm_epoch(&record->ownership);
     record->ownership = (struct ppn_vm_ownership){.standing = PPN_STANDING_SUPERSEDED};
     record->accounted_epoch = accounted ? ppn_vm_epoch(&record->ownership) : 0;
     record->config.demand.lan = false;

@@ -61,6 +61,7 @@ static const struct ppn_field rows[] = {
      .max = INT64_MAX},
     {RECORD(accounted_epoch, "accounted_epoch", NUMBER), .flags = ADDED | PPN_FIELD_RARE,
      .max = INT64_MAX},
+    {RECORD(aside_epoch, "aside_epoch", NUMBER), .flags = ADDED | PPN_FIELD_RARE, .max = INT64_MAX},
 };
 static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows[0])};
 

@@ -472,6 +472,7 @@ Test(trash, a_disk_that_is_set_aside_needs_no_write)
         cr_expect_eq(info.status.state, PPN_VM_TRASHED);
         cr_expect_eq(info.ownership.standing, PPN_STANDING_SUPERSEDED);
         cr_expect_eq(info.status.address.ipv6[0], 0, "it has the address of the other one");
+        cr_expect_eq(vm_host_record(t.host, &aside)->aside_epoch, superseded.epoch);
         close_host();
         open_host();
     }
