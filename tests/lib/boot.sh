@@ -188,6 +188,8 @@ power() { # NAME: switches it on and waits until it has booted
         fail "$1 does not boot"
     fi
     one_booted=1
+    # A container sees the firmware's names of this machine, which may be a rented one.
+    on "$1" sh -c '[ ! -d /sys/class/dmi ] || mount -t tmpfs none /sys/class/dmi' || fail "$1 still sees the firmware"
 }
 # Its process 1, as this machine numbers it.
 init() { pgrep -P "$(cat "$work/$1/nspawn")"; }

@@ -30,7 +30,7 @@ debian_figure() { # FILE
     machine_package trixie
     new_machine office
     await "it boots" office true
-    check "it creates a pool" office 'cat >ppn.deb && dpkg --install ppn.deb && ppn setup found=office name=office </dev/null' <"$deb"
+    check "it creates a pool" office 'cat >ppn.deb && dpkg --install ppn.deb && ppn setup --own found=office name=office </dev/null' <"$deb"
     power_off office reboot
     power_on office
     await "it is a member" office 'ppn status | grep "phase *member"'

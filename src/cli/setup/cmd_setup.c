@@ -17,6 +17,7 @@
 #include "cli/setup/next_steps.h"
 #include "cli/setup/offer_encryption.h"
 #include "cli/setup/program.h"
+#include "cli/setup/rented_first.h"
 #include "cli/setup/service.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/validate.h"
@@ -39,7 +40,7 @@ enum { LOCK_WAIT_MS = 180000 };
 
 struct setup {
     struct cli *cli;
-    bool check, terminal;
+    bool check, terminal, own;
     struct setup_settings given;
     struct setup_encryption encryption;
     enum setup_consent consent;
@@ -341,6 +342,18 @@ static int merge(struct setup *setup)
     return out.overflow ? CLI_FAILED : CLI_OK;
 }
 
+/* Whether these settings ask for a new pool whose admin key is on this machine. */
+static bool creates_admin_key(const struct setup *setup)
+{
+    struct input_setting setting;
+    /* --check does not open the store of a stopped node, which may have a pool. */
+    bool unread = strcmp(cli_text(setup->status, "phase"), "unknown") == 0 ||
+                  (setup->check && setup->status == NULL && has_keys(setup->merged));
+    return setup_given(&setup->given, "found") != NULL && !is_member(setup) && !unread &&
+           !setup_find(setup->old, "found", &setting) &&
+           !setup_find(setup->merged, "admin-key", &setting);
+}
+
 static int check(struct setup *setup)
 {
     int code = check_state_dir(setup);
@@ -486,6 +499,8 @@ static int run(struct setup *setup)
         return CLI_FAILED;
     }
     code = check(setup);
+    if (code == CLI_OK && !setup->own && creates_admin_key(setup))
+        code = setup_rented_first(setup->terminal && !setup->check);
     if (code == CLI_OK && setup->check)
         (void)fputs("The settings can be used.\n", setup_out(setup->cli));
     if (code != CLI_OK || setup->check)
@@ -552,6 +567,9 @@ static int cmd_setup(struct cli *cli)
         code = take_pair(&setup, cli->args[i]);
     if (code != CLI_OK)
         return code;
+    if (setup.own && setup_gives_pool(&setup.given) && setup_given(&setup.given, "found") == NULL)
+        return cli_usage(cli, "--own applies only when you create a pool; for a machine that "
+                              "joins, give it to ppn admit or ppn invite");
     if (cli->node != NULL)
         return cli_usage(cli, "this command sets up the local machine; for another machine, use "
                               "ppn enroll USER@HOST");
@@ -582,12 +600,15 @@ static const struct cli_option options[] = {
      "whether PPN may change the machine's power, clock and network interface settings: manage or "
      "leave",
      .take = take_hardware, .complete = "manage leave"},
+    {"--own", "create the pool with its admin key here, even if this machine appears to be rented",
+     .flag = &setup.own},
     {"--check", "check the settings without changing anything", .flag = &setup.check},
     {.include = setting_options},
     {0}};
 
 CLI_COMMAND(cli_setup, "setup",
-            "[--check] [--encrypt | --no-encrypt] [--swap HOW] [--hardware HOW] [KEY=VALUE]...",
+            "[--check] [--own] [--encrypt | --no-encrypt] [--swap HOW] [--hardware HOW] "
+            "[KEY=VALUE]...",
             "Creates or joins a pool, or changes this machine's settings", .run = cmd_setup,
             .options = options, .arguments = {0, CLI_MANY, NULL},
             .examples = "ppn setup found=office\nppn setup token=@invite.txt\n");
