@@ -214,6 +214,21 @@ static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *fai
     return node_join_client_start(node->flows.join_client, true, failure);
 }
 
+/* A machine that has asked to join accepts only that pool's log, so it would reject its own. The
+ * settings are stored first, because the next start could not load the new log with the old ones. */
+static enum ppn_error forget_join_attempt(struct node *node, struct ppn_failure *failure)
+{
+    struct wire_settings *settings = &node->pool.settings;
+    bool was_member = settings->network_name[0] != '\0';
+    if (was_member || ppn_hash_is_zero(&settings->network))
+        return PPN_OK;
+
+    settings->network = (struct ppn_hash){};
+    settings->seed_count = 0;
+    enum ppn_error error = node_settings_write(node->pool.store, settings, failure);
+    return error == PPN_OK ? node_log_pin(node->flows.log, &settings->network, failure) : error;
+}
+
 /* A member cannot found another network. The name of its own network is accepted and founds
  * nothing. */
 static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failure)
@@ -235,6 +250,8 @@ static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failu
         enum ppn_error error = node_founded_check(&node->pool.options, failure);
         if (error == PPN_OK)
             error = node_founded_range(&node->pool.options, failure);
+        if (error == PPN_OK)
+            error = forget_join_attempt(node, failure);
         if (error == PPN_OK)
             error = node_founded_paper(&node->pool.options, &phrase, failure);
         if (error == PPN_OK && !node->pool.options.admin_elsewhere)

@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $lib, $run and $data, and `ask` sets $answer
 
 open_page() {
-    local phase=''
+    local phase='' is_new=''
     echo
     row LAN "$(addresses)"
     if has_pool; then
@@ -22,15 +22,25 @@ open_page() {
         ! should_encrypt || offer e "Encrypt new VMs (recommended)" offer_encryption
     elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused)$ ]]; then
         refresh_s=5
-        has_pool || offer f "Create ${setting[found]:-a new pool}" found_pool
+        if ! has_pool || has_only_asked; then is_new=1; fi
+        [ -z "$is_new" ] || offer f "Create ${setting[found]:-a new pool}" found_pool
         offer j "Join a pool" join_pool
-        has_pool || offer r "Restore a lost pool" restore_pool
+        [ -z "$is_new" ] || offer r "Restore a lost pool" restore_pool
         offer p "Join with the recovery phrase" join_with_phrase
     else
         refresh_s=5
     fi
     ! has_pool || offer i "Take a new identity" take_identity
     ! secure_boot || [ -e "$(efi_variable StubInfo)" ] || offer b "Sign the boot with your own key" enroll_key
+}
+
+# Whether the machine has never been a member. On any other one, a thief could bring a pool's data into a new pool.
+has_only_asked() {
+    local trace
+    for trace in "$data/wrapped" "$run/sealed" "$vms_folder"/{rejoin,old-identity-*,vms/*}; do
+        [[ ! -e $trace || $trace = */lost+found ]] || return 1
+    done
+    [ "$(timeout 20 ppn status --json 2>/dev/null | jq .log_entries)" = 0 ]
 }
 
 # Two own machines unlock each other, so nobody has to enter the recovery phrase after a reboot.
@@ -55,13 +65,23 @@ ask_name() {
 }
 run_setup() { ppn setup "$@" "name=$name" ${setting[advertise]:+"advertise=${setting[advertise]}"}; }
 
+# Succeeds only if the pool is this machine's own, because the person at the screen then counts as its owner. A machine
+# that has asked to join could be admitted at any moment, so its daemon is stopped while the pool is created.
+create_pool() { # SETTING...
+    has_pool || { run_setup "$@" || has_pool; return; }
+    has_only_asked || { echo "This machine has joined a pool in the meantime." && return 1; }
+    systemctl stop ppn-node && run_setup "$@"
+    systemctl start ppn-node
+    [ "$(timeout 20 ppn status --json | jq .admin)" = true ]
+}
+
 found_pool() {
     local pool=${setting[found]:-office} name
     title "Create a pool"
     paragraph "Have a pen and paper ready. Ctrl-C goes back."
     echo
     ask "Name of the pool [$pool]:" && pool=${answer:-$pool} && ask_name || return
-    run_setup "found=$pool" || has_pool || { pause && return; }
+    create_pool "found=$pool" || { pause && return; }
     pause
     as_owner add_device
 }
@@ -75,7 +95,7 @@ restore_pool() {
     echo
     ask "Name of the pool [$pool]:" && pool=${answer:-$pool} && ask_name || return
     ask "Addresses on the recovery sheet, such as 10.20.0.0/15 (Enter: unknown):" || return
-    run_setup "found=$pool" ${answer:+"guest-range=$answer"} || has_pool || { pause && return; }
+    create_pool "found=$pool" ${answer:+"guest-range=$answer"} || { pause && return; }
     pause
     as_owner restore_backups
     paragraph "To repeat the restore, press p and then b. To add the owner's phone or PC, press d."
