@@ -150,6 +150,28 @@ static enum routers_reason pass_time(struct routers *routers, struct ppn_instant
     return routers->agreed_ms >= ROUTERS_AGREE_MS ? reason : ROUTERS_NOT_ADDED;
 }
 
+static bool is_same_link(const struct routers_record *record, const struct routers_view *view)
+{
+    return view->link != 0 && view->link == record->link;
+}
+
+/* A machine joins, and is upgraded, in the office. If its router is hidden then, it may never see
+ * one there, so it records the link instead. */
+static void record_first_link(struct routers_record *record, const struct routers_view *view)
+{
+    if (record->recorded || !view->hidden || view->link == 0)
+        return;
+
+    record->link = view->link;
+    record->recorded = 1;
+}
+
+static bool awaits_first_router(const struct routers_record *record,
+                                const struct routers_view *view)
+{
+    return !record->recorded || (record->known[0].fingerprint == 0 && is_same_link(record, view));
+}
+
 static enum routers_reason reason_to_add(const struct routers *routers,
                                          const struct routers_view *view,
                                          enum routers_reason agreed)
@@ -158,7 +180,8 @@ static enum routers_reason reason_to_add(const struct routers *routers,
 
     if (view->hidden || knows(record, view->fingerprint) || record->refused == view->fingerprint)
         return ROUTERS_NOT_ADDED;
-    if (!record->recorded && (view->answered || routers->steady_ms >= ROUTERS_ROUTERLESS_MS))
+    if (awaits_first_router(record, view) &&
+        (view->answered || routers->steady_ms >= ROUTERS_ROUTERLESS_MS))
         return ROUTERS_FIRST;
     if (!view->answered)
         return ROUTERS_NOT_ADDED;
@@ -180,7 +203,7 @@ static enum ppn_router_state state_in_silence(const struct routers *routers,
                                               const struct routers_view *view, bool agreed)
 {
     const struct routers_record *record = &routers->record;
-    bool same_link = view->link != 0 && view->link == record->link;
+    bool same_link = is_same_link(record, view);
 
     if (record->refused == view->fingerprint)
         return PPN_ROUTER_WAITING;
@@ -195,6 +218,8 @@ enum routers_reason routers_step(struct routers *routers, struct ppn_instant now
                                  const struct routers_view *view)
 {
     struct routers_record *record = &routers->record;
+    record_first_link(record, view);
+
     enum routers_reason agreed = pass_time(routers, now, view);
     enum routers_reason added = reason_to_add(routers, view, agreed);
 

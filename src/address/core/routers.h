@@ -23,6 +23,8 @@
  *   the router is a VM of this machine           KNOWN, although a machine never hears its own VMs
  *   the network has never had a router           ASSUMED; KNOWN after an hour
  *   a VPN client hides the router                ASSUMED on the same link; otherwise WAITING
+ *   it has hidden it from the start              the same, from the link at that time; the first
+ *                                                router on an ASSUMED link is recorded
  *   a laptop leaves, and returns                 UNKNOWN, and then KNOWN at the first reply
  *   the router is replaced                       UNKNOWN, until all the LAN's machines are adjacent */
 
@@ -63,7 +65,7 @@ struct routers_record {
     uint64_t companions[ROUTERS_COMPANIONS_MAX];
     struct routers_entry known[ROUTERS_MAX]; /* the most recent first; zeros end the list */
     uint32_t refused;  /* only the owner may add the router with this fingerprint */
-    uint32_t recorded; /* 1 once the first router has been recorded */
+    uint32_t recorded; /* 1 once the first router, or the link to a hidden one, was recorded */
 };
 
 /* Another machine of the owner, whether or not it is running. */

@@ -247,6 +247,46 @@ Test(routers, an_upgrade_behind_a_vpn_waits_for_the_real_router)
     cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
 }
 
+Test(routers, an_upgrade_behind_a_vpn_trusts_only_its_first_link)
+{
+    hear(HIDDEN);
+    after(60); /* the cable is not connected yet */
+    plug_in(HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+    restart();
+    cr_expect_eq(after(60), PPN_ROUTER_ASSUMED);
+
+    plug_in(SILENT);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
+    hear(HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
+    hear(HOTEL);
+    cr_expect_eq(after(7200), PPN_ROUTER_UNKNOWN);
+    view.link = 0;
+    cr_expect_eq(after(60), PPN_ROUTER_UNKNOWN, "two missing links are not the same one");
+}
+
+Test(routers, the_first_router_may_appear_on_a_link_that_was_vouched_for)
+{
+    view = (struct routers_view){.network = NETWORK, .members = members, .member_count = 1};
+    members[0] = (struct routers_member){1, PPN_ROUTER_KNOWN, NETWORK, false};
+    plug_in(HIDDEN);
+    after(0);
+    plug_in(HIDDEN);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING);
+    meet(0, PPN_ROUTER_KNOWN);
+    cr_expect_eq(after(10), PPN_ROUTER_ASSUMED);
+
+    plug_in(HIDDEN);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING);
+    routers_accept(&routers, &view);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+    hear(OFFICE);
+    cr_expect(after(0) == PPN_ROUTER_KNOWN && added == ROUTERS_FIRST);
+    hear(HOTEL);
+    cr_expect_eq(after(60), PPN_ROUTER_UNKNOWN);
+}
+
 Test(routers, a_hidden_router_is_accepted_for_one_link_only)
 {
     join_office(0);
