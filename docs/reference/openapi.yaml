@@ -2263,6 +2263,9 @@ paths:
         `operate` and is not rented. An encrypted VM from another pool is accepted only while that pool's recovery
         phrase is loaded on the receiving node.
 
+        An unencrypted VM stays unencrypted. If the pool encrypts new VMs, the request fails with `refused` unless it
+        has `allow_unencrypted`. After the import, use vm_encrypt.
+
         If you pass `disk` and `name` instead of `manifest`, the only file is disk.raw, which contains the disk as the
         guest sees it.
       requestBody:
@@ -2290,6 +2293,7 @@ paths:
                 name: { type: string, description: Defaults to the name in the manifest }
                 stopped: { type: boolean }
                 allow_rented: { type: boolean, description: Allow PPN to choose a rented machine for the VM }
+                allow_unencrypted: { type: boolean, description: "With `manifest`: accept an unencrypted export although the pool encrypts new VMs" }
                 dry_run: { type: boolean, description: 'Only validate the request, and return "node"' }
                 assignment: { type: object, additionalProperties: true, description: A signature added by the node that receives the request. Clients should omit it }
       responses:

@@ -42,6 +42,7 @@ struct arguments {
     bool dry_run;
     bool settled;             /* the manifest no longer has the settings of the file */
     bool has_encrypted;       /* the field "disk" says whether to encrypt it */
+    bool allow_unencrypted;   /* an unencrypted export is accepted in any pool */
     struct ppn_vm_spec named; /* for claiming the name */
 };
 
@@ -128,6 +129,7 @@ static void read_manifest(struct api_fields *fields, struct arguments *arguments
     if (vm_manifest_from_json(manifest, &arguments->order.manifest, &failure) != PPN_OK)
         api_fields_fail(fields, "field \"manifest\": %s", failure.text);
     json_decref(manifest);
+    api_field_bool(fields, "allow_unencrypted", &arguments->allow_unencrypted);
 }
 
 static void read_import(struct api_fields *fields, void *context)
@@ -145,7 +147,8 @@ static void read_import(struct api_fields *fields, void *context)
 
 /* An imported disk is encrypted whenever ppn run would encrypt. The node that receives the request
  * decides. */
-static enum ppn_error settle_encryption(const struct node_call *call, struct ppn_failure *failure)
+static enum ppn_error settle_encryption(const struct node_call *call, struct ppn_vm_config *config,
+                                        struct ppn_failure *failure)
 {
     static struct api_run asked;
     struct arguments *arguments = call->arguments;
@@ -157,8 +160,26 @@ static enum ppn_error settle_encryption(const struct node_call *call, struct ppn
     (void)node_member_by_id(call->flows->pool, &call->asker, &asker);
     asked.has_encrypted = arguments->has_encrypted;
     asked.has_copy = (arguments->change.fields & ppn_vm_field_bit("copy")) != 0;
-    return node_run_encryption(&asked, pool, asker.rights, &arguments->order.manifest.config,
-                               failure);
+    return node_run_encryption(&asked, pool, asker.rights, config, failure);
+}
+
+/* The files of an export are stored as they arrive. So where ppn run would encrypt, an unencrypted
+ * export needs the owner's consent. */
+static enum ppn_error check_export_encryption(const struct node_call *call,
+                                              struct ppn_failure *failure)
+{
+    const struct arguments *arguments = call->arguments;
+    struct ppn_vm_config new_vm = arguments->order.manifest.config;
+    if (arguments->order.raw || new_vm.demand.encrypted || arguments->allow_unencrypted)
+        return PPN_OK;
+
+    enum ppn_error error = settle_encryption(call, &new_vm, failure);
+    if (error != PPN_OK || !new_vm.demand.encrypted)
+        return error;
+    return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(ENCRYPT, new_vm.name),
+                         "this pool encrypts new VMs, but this export would be stored unencrypted. "
+                         "To accept that, import it without encryption (--no-encrypt), and then "
+                         "use {next}");
 }
 
 /* The machine that stores a sealed VM's replica can add a LAN interface to its record. Only a start
@@ -237,7 +258,9 @@ static enum ppn_error settle_config(const struct node_call *call, enum node_clon
                         "a VM needs at least %" PRIu64
                         " MiB of memory, and can have at most %d CPUs",
                         VM_MEMORY_MIN >> 20, VM_VCPUS_MAX);
-    return error == PPN_OK && arguments->order.raw ? settle_encryption(call, failure) : error;
+    return error == PPN_OK && arguments->order.raw
+               ? settle_encryption(call, &manifest->config, failure)
+               : error;
 }
 
 static enum ppn_error name_taken(const char *name, struct ppn_failure *failure)
@@ -265,8 +288,9 @@ static void on_name(void *context, const struct ppn_failure *failure)
     if (arguments->order.raw)
         (void)json_object_set_new(json_object_get(call->body, "disk"), "encrypted",
                                   json_boolean(config->demand.encrypted));
-    /* The choice is made, and an older machine would refuse the field. */
+    /* The choices are made, and an older machine would refuse these fields. */
     (void)json_object_del(call->body, "allow_rented");
+    (void)json_object_del(call->body, "allow_unencrypted");
     json_t *signature = node_clone_assignment_json(&first.assignment);
     if (json_object_set_new(call->body, "assignment", signature) == 0 &&
         json_object_set_new(signature, "node", json_string(node)) == 0)
@@ -433,6 +457,7 @@ static void prepare_import(struct node_call *call)
                                          "this machine is not a member of a pool yet; see {next}"));
     else if (settle_group(call, NODE_IMPORT, &failure) != PPN_OK ||
              settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
+             check_export_encryption(call, &failure) != PPN_OK ||
              node_clone_choose_node(flows_of(call), &call->task, &arguments->order, NULL,
                                     &arguments->node, &failure) != PPN_OK)
         node_call_fail(call, &failure);

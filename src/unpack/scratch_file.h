@@ -22,7 +22,8 @@
 
 /* Makes this empty file a scratch file. Returns 0 or an errno. It changes the environment, so no
  * other thread may run. The process must not create ordinary files afterwards, because they could
- * reuse the inode. */
+ * reuse the inode. A scratch file that was truncated to 0 needs another call, which only replaces
+ * the variable's value, and may therefore run beside other threads. */
 int scratch_encrypt(int fd);
 bool scratch_is_encrypted(int fd);
 

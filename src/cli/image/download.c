@@ -10,11 +10,14 @@
 #include <unistd.h>
 
 #include "base/name.h"
+#include "base/number.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/big_file.h"
 #include "cli/image/disk_kind.h"
+#include "cli/image/disk_work.h"
 #include "cli/image/download_cache.h"
 #include "cli/image/published.h"
+#include "unpack/scratch_file.h"
 
 enum { VALIDATOR_MAX = 256, BLOCK_BYTES = 256 * 1024, PAGE_START_BYTES = 512, KEY_BYTES = 16 };
 
@@ -32,7 +35,8 @@ enum stop {
 };
 
 /* `part` is the partial download: the first `size` bytes of the file that `validator` and `total`
- * describe. Those two are stored beside the part, and change only while it is empty. */
+ * describe. Those two change only while the part is empty, and are stored beside it unless it is a
+ * scratch file. */
 struct transfer {
     struct cli *cli;
     struct cli_download *part;
@@ -68,7 +72,10 @@ static bool empty_part(struct transfer *transfer)
     transfer->resumed = false;
     if (ftruncate(transfer->part->fd, 0) != 0 || fsync(transfer->part->fd) != 0)
         return write_failed(transfer, errno);
-    return true;
+
+    /* Other bytes at the same offsets need another key. */
+    int error = transfer->part->scratch ? scratch_encrypt(transfer->part->fd) : 0;
+    return error == 0 || write_failed(transfer, error);
 }
 
 static void load_source(struct transfer *transfer)
@@ -140,7 +147,7 @@ static bool begin_part(struct transfer *transfer)
     }
     transfer->total = length > 0 ? (uint64_t)length : 0;
     read_validator(transfer, transfer->validator);
-    return empty_part(transfer) && save_source(transfer);
+    return empty_part(transfer) && (transfer->part->scratch || save_source(transfer));
 }
 
 static bool has_room(struct transfer *transfer)
@@ -154,7 +161,7 @@ static bool has_room(struct transfer *transfer)
 static bool holds_web_page(const struct cli_download *part)
 {
     char start[PAGE_START_BYTES];
-    ssize_t size = pread(part->fd, start, sizeof(start), 0);
+    ssize_t size = scratch_pread(part->fd, start, sizeof(start), 0);
     return size > 0 && cli_is_web_page(ppn_slice(start, (size_t)size));
 }
 
@@ -162,7 +169,7 @@ static bool may_be_disk(struct transfer *transfer)
 {
     uint8_t head[DISK_HEAD_MAX] = {0};
     struct disk_sample sample = {ppn_slice(head, sizeof(head)), ppn_slice("", 0), sizeof(head)};
-    if (pread(transfer->part->fd, head, sizeof(head), 0) != sizeof(head))
+    if (scratch_pread(transfer->part->fd, head, sizeof(head), 0) != sizeof(head))
         return true; /* the next reader reports the error */
     if (disk_kind_check_head(sample.head, &transfer->refusal) != PPN_OK)
         return false;
@@ -175,6 +182,24 @@ static bool may_be_disk(struct transfer *transfer)
     return false;
 }
 
+/* Writes the bytes that the part does not have yet, because a scratch file can only be appended to.
+ * Zeros at the end may be a hole, and count only once the file is resized. That fills the last block
+ * of a scratch file, so such a file is resized only while its head arrives, and when it is complete. */
+static int append(struct transfer *transfer, struct ppn_slice bytes)
+{
+    const struct cli_download *part = transfer->part;
+    uint64_t start = transfer->offset;
+    size_t repeated = ppn_min(part->size - start, bytes.size);
+    if (repeated == bytes.size)
+        return 0;
+
+    int error =
+        cli_file_write(part->fd, part->size,
+                       ppn_slice(bytes.data + repeated, bytes.size - repeated), &transfer->allowed);
+    bool resizes = bytes.data[bytes.size - 1] == 0 && (!part->scratch || start < DISK_HEAD_MAX);
+    return error == 0 && resizes ? scratch_resize(part->fd, start + bytes.size) : error;
+}
+
 static bool store(struct transfer *transfer, struct ppn_slice bytes)
 {
     struct cli_download *part = transfer->part;
@@ -183,13 +208,11 @@ static bool store(struct transfer *transfer, struct ppn_slice bytes)
         transfer->stop = STOP_OTHER_FILE;
         return false;
     }
-    int error = cli_file_write(part->fd, start, bytes, &transfer->allowed);
-    bool ends_in_zero = bytes.size > 0 && bytes.data[bytes.size - 1] == 0; /* perhaps a hole */
-    if (error == 0 && ends_in_zero && ftruncate(part->fd, (off_t)end) != 0)
-        error = errno;
+    int error = append(transfer, bytes);
     if (error != 0)
         return write_failed(transfer, error);
-    part->size = transfer->offset = end;
+    transfer->offset = end;
+    part->size = ppn_max(part->size, end);
     if (start < PAGE_START_BYTES && holds_web_page(part))
         transfer->stop = STOP_WEB_PAGE;
     else if (transfer->known_size == 0 && start < DISK_HEAD_MAX && end >= DISK_HEAD_MAX &&
@@ -327,6 +350,14 @@ static int give_up(struct transfer *transfer, CURLcode result)
     return code;
 }
 
+static int complete_part(struct transfer *transfer)
+{
+    const struct cli_download *part = transfer->part;
+    int error = part->scratch ? scratch_resize(part->fd, part->size) : 0;
+    return error == 0 || write_failed(transfer, error) ? CLI_OK
+                                                       : give_up(transfer, CURLE_WRITE_ERROR);
+}
+
 /* Each round either gets further than all earlier rounds or counts as a failure, so the loop
  * ends. */
 static int fetch(struct transfer *transfer)
@@ -336,7 +367,7 @@ static int fetch(struct transfer *transfer)
     for (unsigned failures = 0;;) {
         CURLcode result = request(transfer);
         if (result == CURLE_OK && transfer->receiving)
-            return CLI_OK;
+            return complete_part(transfer);
         transfer->part->server_failed = result == CURLE_OK;
         if (result == CURLE_OK)
             return cli_http_fail(transfer->cli,
@@ -406,7 +437,7 @@ void cli_download_close(struct cli_download *download, bool keep)
                       "The downloaded %s are kept, and the next try continues from there. If you "
                       "give up, delete %s\n",
                       size, download->path);
-    } else {
+    } else if (!download->scratch) {
         (void)unlink(source_path);
         (void)unlink(download->path);
     }
@@ -414,33 +445,57 @@ void cli_download_close(struct cli_download *download, bool keep)
     download->fd = -1;
 }
 
-int cli_download(struct cli *cli, const char *url, const char *checksum, bool must_boot,
-                 struct cli_download *download)
+static void open_cached(struct transfer *transfer, const char *url)
 {
+    struct cli_download *part = transfer->part;
     unsigned char key[KEY_BYTES];
     char file[2 * KEY_BYTES + 1];
+
+    (void)crypto_generichash(key, sizeof(key), (const unsigned char *)url, strlen(url), NULL, 0);
+    (void)sodium_bin2hex(file, sizeof(file), key, sizeof(key));
+    part->fd = cli_cache_open(transfer->cli, file, part->path);
+    if (part->fd < 0)
+        return;
+
+    (void)snprintf(transfer->source_path, sizeof(transfer->source_path), "%s" SOURCE_SUFFIX,
+                   part->path);
+    load_source(transfer);
+}
+
+/* The file has no name, so its path only tells messages the folder. */
+static void open_scratch(struct transfer *transfer)
+{
+    struct cli_download *part = transfer->part;
+    struct disk_work work = {.progress.cli = transfer->cli, .source = transfer->name};
+
+    part->fd = disk_temporary(&work);
+    (void)snprintf(part->path, sizeof(part->path), "%.*s/download",
+                   (int)(sizeof(part->path) - sizeof("/download")), work.folder);
+}
+
+int cli_download(struct cli *cli, const char *url, const char *checksum, bool must_boot,
+                 bool scratch, struct cli_download *download)
+{
     struct transfer transfer = {.cli = cli,
                                 .part = download,
                                 .progress = {.cli = cli},
                                 .checksum = checksum,
                                 .must_boot = must_boot};
-    *download = (struct cli_download){.fd = -1};
+    *download = (struct cli_download){.fd = -1, .scratch = scratch};
     if (checksum != NULL && !cli_is_checksum(ppn_slice(checksum, strlen(checksum))))
         return cli_usage(cli, "a SHA-256 has 64 hexadecimal digits");
     int code = cli_http_open(cli, url, &transfer.http);
     if (code != CLI_OK)
         return code;
     cli_url_file_name(url, transfer.name, sizeof(transfer.name));
-    (void)crypto_generichash(key, sizeof(key), (const unsigned char *)url, strlen(url), NULL, 0);
-    (void)sodium_bin2hex(file, sizeof(file), key, sizeof(key));
-    download->fd = cli_cache_open(cli, file, download->path);
+    if (scratch)
+        open_scratch(&transfer);
+    else
+        open_cached(&transfer, url);
     code = CLI_FAILED;
     if (download->fd >= 0) {
-        (void)snprintf(transfer.source_path, sizeof(transfer.source_path), "%s" SOURCE_SUFFIX,
-                       download->path);
-        load_source(&transfer);
         code = fetch_and_check(&transfer);
-        download->reusable = can_resume(&transfer);
+        download->reusable = !scratch && can_resume(&transfer);
         if (code != CLI_OK)
             cli_download_close(download, true);
     }

@@ -2,7 +2,9 @@
 #pragma once
 
 /* Downloads a disk over HTTP or HTTPS into the cache (download_cache.h). An interrupted download
- * continues where it stopped, in the same call or a later one, unless the server's file changed. */
+ * continues where it stopped, in the same call or a later one, unless the server's file changed.
+ * The disk of an encrypted VM goes into a scratch file (unpack/scratch_file.h) instead, which a later
+ * call cannot continue. */
 
 #include "cli/common/cli.h"
 #include "cli/image/http.h"
@@ -13,6 +15,7 @@ enum { CLI_DOWNLOAD_ATTEMPTS = 4 }; /* most consecutive attempts that receive no
 struct cli_download {
     int fd; /* the whole file, at offset 0; locked against other downloads of this URL */
     uint64_t size;
+    bool scratch;       /* it is a scratch file, and is not in the cache */
     bool reusable;      /* a later download can tell whether the server still has this file */
     bool server_failed; /* after a failure: another mirror may work */
     char path[OS_PATH_MAX];
@@ -20,10 +23,10 @@ struct cli_download {
 
 /* `checksum` is NULL, or the file's SHA-256 or SHA-512 in hexadecimal. The download stops as soon
  * as the first bytes show that the file is not a disk or, with `must_boot`, not a bootable one.
- * Progress and errors go to standard error. Returns the exit code; after CLI_OK, call
- * cli_download_close. */
+ * Only `ppn import` may set `scratch`. Progress and errors go to standard error. Returns the exit
+ * code; after CLI_OK, call cli_download_close. */
 int cli_download(struct cli *cli, const char *url, const char *checksum, bool must_boot,
-                 struct cli_download *download);
+                 bool scratch, struct cli_download *download);
 
 /* Deletes the file. With `keep`, a resumable download is kept for the next attempt, and its path is
  * shown. */

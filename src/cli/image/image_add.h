@@ -21,6 +21,7 @@ struct cli_image_request {
     const char *firmware; /* NULL, "bios" or "uefi" */
     bool unchecked;       /* accept it even if it does not seem bootable */
     bool dry_run;         /* `take` will send nothing */
+    bool encrypts;        /* `take` may encrypt the disk, so a download is stored encrypted too */
     /* If not NULL, this receives the unpacked disk, and no image is created. It returns the exit
      * code. */
     int (*take)(void *context, struct disk_work *work, enum disk_kind kind);

@@ -10,6 +10,7 @@
 #include "cli/common/cli_request.h"
 #include "cli/image/disk_snapshots.h"
 #include "cli/image/disk_unpack.h"
+#include "cli/image/http.h"
 #include "cli/image/image_add.h"
 #include "cli/image/image_stream.h"
 #include "cli/vm/cli_data_disks.h"
@@ -188,13 +189,22 @@ static int import_file(struct import *import, json_t *body)
     struct api_client_failure failure;
     struct import_plan plan;
     json_auto_t *answer = NULL;
+    bool no_encrypt = json_is_false(json_object_get(import->disk_options, "encrypted"));
 
-    if (json_object_size(import->disk_options) > 0 || import->data_disk_count > 0)
+    if (json_object_size(import->disk_options) > (no_encrypt ? 1 : 0) ||
+        import->data_disk_count > 0)
         return cli_usage(
             import->cli,
             "this file was written by ppn export, so the options for disk images do not apply");
     if (!import->preview && !import_file_open(&import->file))
         return refuse(&import->file.work);
+
+    bool encrypted = import->file.manifest.config.demand.encrypted;
+    if (no_encrypt && encrypted)
+        return cli_usage(import->cli, "this export is encrypted, and stays so; leave out "
+                                      "--no-encrypt, or convert the file with ppn decrypt first");
+    if (no_encrypt)
+        (void)json_object_set_new(body, "allow_unencrypted", json_true());
 
     struct import_source source = import_review_export(&import->file.manifest.config, &original);
     struct import_options options = import_review_options(body, NULL);
@@ -202,6 +212,7 @@ static int import_file(struct import *import, json_t *body)
         return refuse(&import->file.work);
 
     json_auto_t *described = import_plan_json(&plan);
+    (void)json_object_set_new(described, "export_encrypted", json_boolean(encrypted));
     (void)json_object_set_new(body, "manifest", vm_manifest_to_json(&import->file.manifest));
     if (import->dry_run || import->preview)
         return finish_dry_run(import, described);
@@ -330,6 +341,24 @@ static int open_data_disk(struct cli *cli, struct disk_file *file)
     return CLI_OK;
 }
 
+/* Returns true if the pool does not answer, because an encrypted download is never wrong. */
+static bool may_encrypt(const struct import *import)
+{
+    const json_t *asked = json_object_get(import->disk_options, "encrypted");
+    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
+    struct api_client_failure failure = {};
+    char *reply = NULL;
+
+    if (asked != NULL)
+        return json_is_true(asked);
+    if (cli_request(import->cli, &call, &reply, &failure) != PPN_OK)
+        return true;
+
+    json_auto_t *state = json_loads(reply, 0, NULL);
+    free(reply);
+    return !json_is_false(json_object_get(state, "default"));
+}
+
 static int import_disk(struct import *import, const char *argument)
 {
     json_auto_t *entry = json_incref(json_object_get(import->disk_options, "entry"));
@@ -338,6 +367,7 @@ static int import_disk(struct import *import, const char *argument)
         .disk = json_string_value(entry),
         .unchecked = cli_flag(import->disk_options, "unchecked"),
         .dry_run = import->dry_run,
+        .encrypts = cli_is_url(argument) && may_encrypt(import),
         .data_disks = import->data_disks,
         .data_disk_count = import->data_disk_count,
         .take = take_disk,
@@ -429,8 +459,9 @@ static const struct cli_option options[] = {
     {"--no-tpm", "for a disk image: do not add a TPM, even if the original had one or runs Windows",
      OF_DISK("tpm"), .json = "false"},
     {"--encrypt", "for a disk image: encrypt the VM's disk", OF_DISK("encrypted"), .json = "true"},
-    {"--no-encrypt", "for a disk image: do not encrypt the VM's disk", OF_DISK("encrypted"),
-     .json = "false"},
+    {"--no-encrypt",
+     "do not encrypt the VM's disk. An unencrypted export needs this if the pool encrypts new VMs",
+     OF_DISK("encrypted"), .json = "false"},
     {"--data-disk SIZE", "for a disk image: add an empty data disk (repeatable)",
      OF_DISK("data_disks"), .take = cli_data_disk_take},
     {"--data-disk-from FILE", "for a disk image: import FILE as a data disk (repeatable)",

@@ -37,6 +37,7 @@ static const struct web_command commands[] = {
                 {"no_internet", WEB_FLAG, "--no-internet", false},
                 {"vlan", WEB_TEXT, "--vlan", false},
                 {"allow_rented", WEB_FLAG, "--allow-rented", false},
+                {"no_encrypt", WEB_FLAG, "--no-encrypt", false},
                 {"preview", WEB_FLAG, "--preview", false}}},
     /* Only the owner may do this, because with a URL of its choice a device could read from servers
      * that only this machine can reach. */

@@ -14,7 +14,7 @@
 
 /* The command reads its upload or its secret from this file, which the caller opens. */
 #define WEB_UPLOAD_PATH "/proc/self/fd/4"
-enum { WEB_UPLOAD_FD = 4, WEB_WORDS_MAX = 2, WEB_FIELDS_MAX = 16 };
+enum { WEB_UPLOAD_FD = 4, WEB_WORDS_MAX = 2, WEB_FIELDS_MAX = 17 };
 
 enum web_kind {
     WEB_TEXT,     /* a single line */

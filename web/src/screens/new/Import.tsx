@@ -26,10 +26,11 @@ import { LanFields } from "../shared/LanFields.tsx";
 import { checkedName, freeName, nameLike } from "../shared/names.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { ThinDisk } from "../shared/ThinDisk.tsx";
+import { useEncryption } from "../shared/useEncryption.ts";
 import { tar, withOvf } from "./bundle.ts";
 import { askPlacement, checkPlacement } from "./create.ts";
-import { DEFAULT_IMPORT_FORM, fileNameOf, formOf, hasOvf, type ImportForm, optionsOf, stepOf } from "./importForm.ts";
-import { diskFiles, importDemand, ImportPlan, usePreview } from "./ImportPlan.tsx";
+import { DEFAULT_IMPORT_FORM, fileNameOf, formOf, hasOvf, type ImportForm, isExport, optionsOf, stepOf } from "./importForm.ts";
+import { diskFiles, importDemand, ImportPlan, type Preview, usePreview } from "./ImportPlan.tsx";
 
 type Fields = ReturnType<typeof useForm<ImportForm>>;
 
@@ -38,7 +39,7 @@ function combined(main: File, files: File[], dataDisks: File[], device: boolean)
   const entries = [...files, ...dataDisks].map((file) => ({ name: file.name, data: file }));
   const isOvf = /\.ovf$/i.test(main.name);
 
-  if (device && /\.ppnvm$/i.test(main.name))
+  if (device && isExport(main.name))
     throw new ApiError("invalid", "A PPN export can be imported only on a machine of the pool. From here, restore a backup of that VM.");
   if (isOvf && files.length === 1) throw new ApiError("invalid", "Select the OVF file together with all other files of the export.");
   if (!isOvf && files.length > 1) throw new ApiError("invalid", "Select only the system disk, and add the others under “Data disks”.");
@@ -81,7 +82,7 @@ function SystemDisk({ files, ...choice }: { files: string[]; value: string; onCh
   return <Select label="System disk" hint="The other disks become data disks." options={[["", "Automatic"], ...options]} {...choice} />;
 }
 
-function Settings({ fields: { form, set, bind }, isOva }: { fields: Fields; isOva: boolean }) {
+function Settings({ fields: { form, set, bind }, isOva, offersNoEncrypt }: { fields: Fields; isOva: boolean; offersNoEncrypt: boolean }) {
   const { machines } = usePool();
 
   return (
@@ -103,6 +104,14 @@ function Settings({ fields: { form, set, bind }, isOva }: { fields: Fields; isOv
       {!form.noInternet && <LanFields value={form.lan} onChange={set("lan")} />}
       <ThinDisk checked={form.thin} onChange={set("thin")} />
       <AllowRented what="the server’s disks" checked={form.allowRented} onChange={set("allowRented")} />
+      {offersNoEncrypt && (
+        <Checkbox
+          label="Import it without encryption"
+          hint="An unencrypted export is stored unencrypted. After the import, choose “Encrypt” under the VM’s details."
+          checked={form.noEncrypt}
+          onChange={set("noEncrypt")}
+        />
+      )}
       {!machines.some(hasKvm) && (
         <Checkbox
           label="Allow emulation"
@@ -114,6 +123,22 @@ function Settings({ fields: { form, set, bind }, isOva }: { fields: Fields; isOv
       <Checkbox label="Start the new VM" checked={form.start} onChange={set("start")} />
     </>
   );
+}
+
+/**
+ * An export is stored as it is, so a pool that encrypts new VMs accepts an unencrypted one only with the owner's consent. Without a
+ * plan, only the file's name shows that it may be needed.
+ */
+function useNoEncrypt(form: ImportForm, fileName: string, plan?: Preview["plan"]) {
+  const encrypts = useEncryption().data?.default === true;
+  const needed = encrypts && plan?.export_encrypted === false;
+
+  const check = () => {
+    if (needed && !form.noEncrypt)
+      throw new ApiError("refused", "New VMs are encrypted, but this export is not. To continue, select “Import it without encryption”.");
+  };
+
+  return { offered: needed || form.noEncrypt || (encrypts && !plan && isExport(fileName)), check };
 }
 
 /** Runs the attempts of a dialog. An attempt continues if the dialog is closed. */
@@ -197,12 +222,14 @@ function ImportDialog({ onClose }: { onClose: () => void }) {
   const preview = usePreview(file, dataDisks, options);
   const fileBytes = [...files, ...dataDisks].reduce((sum, { size }) => sum + size, 0);
   const demand = importDemand(preview.plan, fileBytes, form);
+  const noEncrypt = useNoEncrypt(form, file?.name ?? "", preview.plan);
 
   /** A kept upload is of no use once the selection has changed. */
   const select = (main: File[], others: File[]) => {
     setFiles(main);
     setDataDisks(main.some(({ name }) => hasOvf(name)) ? [] : others);
     set("systemDisk")("");
+    set("noEncrypt")(false);
     if (job) removeImport(job.id).catch(() => undefined);
   };
 
@@ -215,6 +242,7 @@ function ImportDialog({ onClose }: { onClose: () => void }) {
     if (kept) return run(name, () => retryImport(kept.id, name, query));
 
     const body = combined(file, files, dataDisks, device === true);
+    noEncrypt.check();
     await checkPlacement(demand, "uploaded");
     if (job) await removeImport(job.id);
     await checkImportLimit();
@@ -242,7 +270,7 @@ function ImportDialog({ onClose }: { onClose: () => void }) {
         )}
         {isOva && <SystemDisk files={diskFiles(preview.plan)} value={form.systemDisk} onChange={set("systemDisk")} />}
         <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />
-        <Settings fields={fields} isOva={isOva} />
+        <Settings fields={fields} isOva={isOva} offersNoEncrypt={noEncrypt.offered} />
         {file && !(job && isActive(job)) && <ImportPlan preview={preview} demand={demand} />}
         <KeptNote job={kept} />
       </FormOrProgress>
@@ -255,6 +283,7 @@ export function RetryDialog({ failed, onClose }: { failed: ImportJob; onClose: (
   const fields = useForm(formOf(failed));
   const { job, kept, checkName, run } = useAttempts(failed.id);
   const file = fileNameOf(failed);
+  const noEncrypt = useNoEncrypt(fields.form, file);
 
   const send = async () => {
     const name = checkName(fields.form.name.trim());
@@ -267,7 +296,7 @@ export function RetryDialog({ failed, onClose }: { failed: ImportJob; onClose: (
       <FormOrProgress job={job}>
         <KeptNote job={kept} />
         <TextField label="Name of the new VM" required {...fields.bind("name")} />
-        <Settings fields={fields} isOva={hasOvf(file)} />
+        <Settings fields={fields} isOva={hasOvf(file)} offersNoEncrypt={noEncrypt.offered} />
       </FormOrProgress>
     </FormDialog>
   );

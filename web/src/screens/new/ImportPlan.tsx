@@ -27,6 +27,8 @@ interface Plan {
   tpm: boolean;
   lan: boolean;
   mac?: string;
+  /** Only a PPN export has this. */
+  export_encrypted?: boolean;
   items: Item[];
 }
 

@@ -18,12 +18,15 @@ export const DEFAULT_IMPORT_FORM = {
   thin: false,
   emulation: false,
   allowRented: false,
+  noEncrypt: false,
   start: true,
 };
 
 export type ImportForm = typeof DEFAULT_IMPORT_FORM;
 
 export const hasOvf = (fileName: string): boolean => /\.(ovf|ova|ova\.gz)$/i.test(fileName);
+
+export const isExport = (fileName: string): boolean => /\.ppnvm$/i.test(fileName);
 
 /** Returns 0 if the field is empty. */
 export const memoryMib = ({ memory }: ImportForm): number => Math.round(Number(memory) * 1024);
@@ -50,6 +53,7 @@ export function optionsOf(form: ImportForm, isOva: boolean): string {
     vlan,
     system_disk: form.systemDisk,
     ...(form.allowRented && { allow_rented: true }),
+    ...(form.noEncrypt && { no_encrypt: true }),
   })
     .map(([key, value]) => `&${key}=${encodeURIComponent(value)}`)
     .join("");
@@ -72,6 +76,7 @@ export function formOf({ name, query }: Pick<ImportJob, "name" | "query">): Impo
     thin: flag("thin"),
     emulation: flag("emulation"),
     allowRented: flag("allow_rented"),
+    noEncrypt: flag("no_encrypt"),
     start: !flag("stopped"),
   };
 }

@@ -1,0 +1,44 @@
+// tests/system/web/import-export: an unencrypted export is imported into a pool that encrypts new VMs.
+import assert from "node:assert/strict";
+import type { Vm } from "../src/api/schema.ts";
+import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
+
+const file = process.argv.at(-1) ?? "";
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  const dialog = page.getByRole("dialog");
+  const consent = dialog.getByRole("checkbox", { name: "Import it without encryption" });
+  let uploads = 0;
+  page.on("request", (request) => {
+    if (request.url().includes("/web/imports/copy?")) uploads++;
+  });
+  await page.getByRole("link", { name: "Settings" }).waitFor();
+  await page.goto(page.url().replace(/#.*/, "") + "#/new");
+  await button(page, "Import a server").click();
+
+  await here.step("without consent, nothing is uploaded", async () => {
+    await dialog.getByLabel("File").setInputFiles(file);
+    await dialog.getByLabel("Name of the new VM").fill("copy");
+    await dialog.getByRole("checkbox", { name: "Allow emulation" }).check();
+    await consent.waitFor();
+    await button(dialog, "Import").click();
+    await dialog.getByText("New VMs are encrypted, but this export is not.").waitFor();
+    await checkScreen(page, "import-export");
+    assert.equal(uploads, 0);
+  });
+
+  await here.step("the consent does not carry over to another file", async () => {
+    await consent.check();
+    await dialog.getByLabel("File").setInputFiles(file.replace(/copy.ppnvm$/, "disk.raw"));
+    await consent.waitFor({ state: "detached" });
+  });
+
+  await here.step("with consent, it becomes an unencrypted VM", async () => {
+    await dialog.getByLabel("File").setInputFiles(file);
+    await consent.check();
+    await confirm(page, "Import");
+    const { vms } = JSON.parse(await ppn("n1", "show", "copy", "--json")) as { vms: Vm[] };
+    assert.deepEqual([vms.map(({ encrypted }) => Boolean(encrypted)), uploads], [[false], 1]);
+  });
+});
