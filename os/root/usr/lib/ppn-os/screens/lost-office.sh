@@ -36,7 +36,10 @@ find_lost() {
     mapfile -t servers < <(other_machines '.rented and (.down | not)')
 
     for node in "${answering[@]}"; do
-        ask "The machine $node answers. Do you still have it? [y/N]" || return
+        answer=''
+        until [[ ${answer,,} =~ ^(y|yes|n|no)$ ]]; do # Neither answer is safe as a default.
+            ask "The machine $node answers. Do you still have it? Type y or n:" || return
+        done
         [[ ${answer,,} = y* ]] || lost+=("$node")
     done
 }

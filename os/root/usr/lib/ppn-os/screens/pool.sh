@@ -22,7 +22,7 @@ open_page() {
         ! should_encrypt || offer e "Encrypt new VMs (recommended)" offer_encryption
     elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused)$ ]]; then
         refresh_s=5
-        if ! has_pool || has_only_asked; then is_new=1; fi
+        if ! has_pool || was_never_member; then is_new=1; fi
         [ -z "$is_new" ] || offer f "Create ${setting[found]:-a new pool}" found_pool
         offer j "Join a pool" join_pool
         [ -z "$is_new" ] || offer r "Restore a lost pool" restore_pool
@@ -35,7 +35,7 @@ open_page() {
 }
 
 # Whether the machine has never been a member. On any other one, a thief could bring a pool's data into a new pool.
-has_only_asked() {
+was_never_member() {
     local trace
     for trace in "$data/wrapped" "$run/sealed" "$vms_folder"/{rejoin,old-identity-*,vms/*}; do
         [[ ! -e $trace || $trace = */lost+found ]] || return 1
@@ -69,7 +69,7 @@ run_setup() { ppn setup "$@" "name=$name" ${setting[advertise]:+"advertise=${set
 # that has asked to join could be admitted at any moment, so its daemon is stopped while the pool is created.
 create_pool() { # SETTING...
     has_pool || { run_setup "$@" || has_pool; return; }
-    has_only_asked || { echo "This machine has joined a pool in the meantime." && return 1; }
+    was_never_member || { echo "This machine has joined a pool in the meantime." && return 1; }
     systemctl stop ppn-node && run_setup "$@"
     systemctl start ppn-node
     [ "$(timeout 20 ppn status --json | jq .admin)" = true ]
