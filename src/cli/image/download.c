@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/name.h"
 #include "base/number.h"
 #include "cli/common/cli_print.h"
@@ -16,6 +17,7 @@
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_work.h"
 #include "cli/image/download_cache.h"
+#include "cli/image/image_add.h"
 #include "cli/image/published.h"
 #include "unpack/scratch_file.h"
 
@@ -354,17 +356,43 @@ static int complete_part(struct transfer *transfer)
 {
     const struct cli_download *part = transfer->part;
     int error = part->scratch ? scratch_resize(part->fd, part->size) : 0;
-    return error == 0 || write_failed(transfer, error) ? CLI_OK
-                                                       : give_up(transfer, CURLE_WRITE_ERROR);
+    if (error == 0)
+        return CLI_OK;
+
+    (void)write_failed(transfer, error);
+    return give_up(transfer, CURLE_WRITE_ERROR);
 }
 
-/* Each round either gets further than all earlier rounds or counts as a failure, so the loop
- * ends. */
+/* Giving up discards a scratch file, so one that can be resumed outlasts an outage. During an outage,
+ * a router may answer with a page of its own. */
+static bool awaits_server(const struct transfer *transfer, CURLcode result)
+{
+    bool started_over = transfer->receiving && !transfer->resumed;
+    if (!transfer->part->scratch || !can_resume(transfer) || started_over)
+        return false;
+    if (transfer->stop != STOP_NONE)
+        return transfer->stop == STOP_WEB_PAGE && !transfer->receiving;
+    return cli_http_status(&transfer->http) == 0 || cli_http_is_transient(&transfer->http, result);
+}
+
+/* `retry` counts from 1. */
+static void delay_retry(struct transfer *transfer, unsigned retry)
+{
+    unsigned delay_s = (unsigned)ppn_min((1U << ppn_min(retry, 16)) - 1, CLI_DOWNLOAD_DELAY_MAX_S);
+    cli_progress_show(&transfer->progress, -1,
+                      "The download was interrupted; trying again in %u s (retry %u of %d)",
+                      delay_s, retry, CLI_DOWNLOAD_RETRIES);
+    (void)sleep(delay_s);
+}
+
+/* Each round gets further than all earlier rounds, counts as a failure, or awaits the server. The
+ * last kind never empties the part, and is limited unless it adds bytes. So the loop ends. */
 static int fetch(struct transfer *transfer)
 {
     uint64_t furthest = transfer->part->size;
     bool reached = false;
-    for (unsigned failures = 0;;) {
+    for (unsigned failures = 0, retries = 0;;) {
+        uint64_t before = transfer->part->size;
         CURLcode result = request(transfer);
         if (result == CURLE_OK && transfer->receiving)
             return complete_part(transfer);
@@ -374,10 +402,16 @@ static int fetch(struct transfer *transfer)
                                  "%s returned an empty file (status %ld); check the URL",
                                  transfer->http.shown, cli_http_status(&transfer->http));
         reached = reached || transfer->receiving;
-        failures = transfer->part->size > furthest ? 0 : failures + 1;
+        bool awaits = awaits_server(transfer, result);
+        failures = transfer->part->size > furthest ? 0 : failures + !awaits;
+        retries = (transfer->part->size > before ? 0 : retries) + awaits;
         furthest = transfer->part->size > furthest ? transfer->part->size : furthest;
-        if (failures == CLI_DOWNLOAD_ATTEMPTS)
+        if (failures == CLI_DOWNLOAD_ATTEMPTS || retries > CLI_DOWNLOAD_RETRIES)
             return give_up(transfer, result);
+        if (awaits) {
+            delay_retry(transfer, retries);
+            continue;
+        }
         if (transfer->stop == STOP_CHANGED && empty_part(transfer))
             continue;
         /* Once data has arrived, an unreachable server means a network outage, so wait for it. */
@@ -469,33 +503,35 @@ static void open_scratch(struct transfer *transfer)
     struct disk_work work = {.progress.cli = transfer->cli, .source = transfer->name};
 
     part->fd = disk_temporary(&work);
+    PPN_ASSERT(part->fd < 0 || scratch_is_encrypted(part->fd));
     (void)snprintf(part->path, sizeof(part->path), "%.*s/download",
                    (int)(sizeof(part->path) - sizeof("/download")), work.folder);
 }
 
-int cli_download(struct cli *cli, const char *url, const char *checksum, bool must_boot,
-                 bool scratch, struct cli_download *download)
+int cli_download(struct cli *cli, const char *url, const struct cli_image_request *request,
+                 struct cli_download *download)
 {
+    const char *checksum = request->sha256;
     struct transfer transfer = {.cli = cli,
                                 .part = download,
                                 .progress = {.cli = cli},
                                 .checksum = checksum,
-                                .must_boot = must_boot};
-    *download = (struct cli_download){.fd = -1, .scratch = scratch};
+                                .must_boot = !request->unchecked};
+    *download = (struct cli_download){.fd = -1, .scratch = request->encrypts};
     if (checksum != NULL && !cli_is_checksum(ppn_slice(checksum, strlen(checksum))))
         return cli_usage(cli, "a SHA-256 has 64 hexadecimal digits");
     int code = cli_http_open(cli, url, &transfer.http);
     if (code != CLI_OK)
         return code;
     cli_url_file_name(url, transfer.name, sizeof(transfer.name));
-    if (scratch)
+    if (download->scratch)
         open_scratch(&transfer);
     else
         open_cached(&transfer, url);
     code = CLI_FAILED;
     if (download->fd >= 0) {
         code = fetch_and_check(&transfer);
-        download->reusable = !scratch && can_resume(&transfer);
+        download->reusable = !download->scratch && can_resume(&transfer);
         if (code != CLI_OK)
             cli_download_close(download, true);
     }

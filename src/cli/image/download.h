@@ -4,13 +4,19 @@
 /* Downloads a disk over HTTP or HTTPS into the cache (download_cache.h). An interrupted download
  * continues where it stopped, in the same call or a later one, unless the server's file changed.
  * The disk of an encrypted VM goes into a scratch file (unpack/scratch_file.h) instead, which a later
- * call cannot continue. */
+ * call cannot continue. Such a download therefore waits much longer for its server. */
 
 #include "cli/common/cli.h"
 #include "cli/image/http.h"
 #include "os/os_file.h"
 
-enum { CLI_DOWNLOAD_ATTEMPTS = 4 }; /* most consecutive attempts that receive no new bytes */
+enum {
+    CLI_DOWNLOAD_ATTEMPTS = 4, /* most consecutive attempts that receive no new bytes */
+    CLI_DOWNLOAD_RETRIES = 65, /* the same while a scratch file waits for its server: an hour */
+    CLI_DOWNLOAD_DELAY_MAX_S = 60
+};
+
+struct cli_image_request;
 
 struct cli_download {
     int fd; /* the whole file, at offset 0; locked against other downloads of this URL */
@@ -21,12 +27,12 @@ struct cli_download {
     char path[OS_PATH_MAX];
 };
 
-/* `checksum` is NULL, or the file's SHA-256 or SHA-512 in hexadecimal. The download stops as soon
- * as the first bytes show that the file is not a disk or, with `must_boot`, not a bootable one.
- * Only `ppn import` may set `scratch`. Progress and errors go to standard error. Returns the exit
- * code; after CLI_OK, call cli_download_close. */
-int cli_download(struct cli *cli, const char *url, const char *checksum, bool must_boot,
-                 bool scratch, struct cli_download *download);
+/* Uses the request's `sha256`, `unchecked` and `encrypts`. The download stops as soon as the first
+ * bytes show that the file is not a disk or, unless `unchecked`, not a bootable one. Only
+ * `ppn import` may set `encrypts`. Progress and errors go to standard error. Returns the exit code;
+ * after CLI_OK, call cli_download_close. */
+int cli_download(struct cli *cli, const char *url, const struct cli_image_request *request,
+                 struct cli_download *download);
 
 /* Deletes the file. With `keep`, a resumable download is kept for the next attempt, and its path is
  * shown. */

@@ -284,8 +284,7 @@ int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request
     bool curable;
     int code = node_answers(cli);
     if (code == CLI_OK)
-        code =
-            cli_download(cli, url, request.sha256, !request.unchecked, request.encrypts, &download);
+        code = cli_download(cli, url, &request, &download);
     if (server_failed != NULL)
         *server_failed = download.server_failed;
     if (code != CLI_OK)

@@ -20,6 +20,7 @@
 #include "cli/vm/import_review.h"
 #include "cli/vm/import_stdin.h"
 #include "os/os_file.h"
+#include "vm/core/vm.h"
 
 struct import {
     struct cli *cli;
@@ -125,10 +126,9 @@ static int refuse(const struct disk_work *work)
     return CLI_FAILED;
 }
 
-/* Asks the pool to check the request, and returns the exit code. *answer is NULL after a
- * refusal. */
-static int ask_pool(struct cli *cli, const json_t *body, json_t **answer,
-                    struct api_client_failure *failure)
+/* Asks the pool to check the request. *answer is set only if the pool accepts it. */
+static bool pool_accepts(struct cli *cli, const json_t *body, json_t **answer,
+                         struct api_client_failure *failure)
 {
     struct ppn_request_id id;
     char text[PPN_UUID_TEXT];
@@ -141,11 +141,18 @@ static int ask_pool(struct cli *cli, const json_t *body, json_t **answer,
     (void)json_object_set_new(question, "id", json_string(text));
     (void)json_object_set_new(question, "dry_run", json_true());
     if (cli_request(cli, &call, &reply, failure) != PPN_OK)
-        return cli_failed(cli, failure);
+        return false;
 
     *answer = json_loads(reply, 0, NULL);
     free(reply);
-    return CLI_OK;
+    return true;
+}
+
+/* The same, but prints a refusal and returns the exit code. */
+static int ask_pool(struct cli *cli, const json_t *body, json_t **answer,
+                    struct api_client_failure *failure)
+{
+    return pool_accepts(cli, body, answer, failure) ? CLI_OK : cli_failed(cli, failure);
 }
 
 /* The plan is printed even if no machine can take the VM, because it shows what to reduce. */
@@ -359,6 +366,27 @@ static bool may_encrypt(const struct import *import)
     return !json_is_false(json_object_get(state, "default"));
 }
 
+/* Asks the pool about the smallest VM that the options allow, so that a taken name or an unsuitable
+ * machine wastes no download. INVALID does not count, because an option may need what only the file
+ * can tell, such as that it contains Windows. */
+static int check_before_download(const struct import *import, const char *url)
+{
+    char file[DISK_FILE_NAME_MAX + 1];
+    struct api_client_failure failure = {};
+    json_auto_t *answer = nullptr;
+    json_auto_t *body = json_pack("{s:i, s:I, s:{s:i, s:O*}}", "vcpus", 1, "memory_bytes",
+                                  (json_int_t)VM_MEMORY_MIN, "disk", "size_bytes", DISK_SECTOR,
+                                  "encrypted", json_object_get(import->disk_options, "encrypted"));
+
+    (void)json_object_update(body, import->body);
+    cli_url_file_name(url, file, sizeof(file));
+    name_after_file(body, file);
+    if (pool_accepts(import->cli, body, &answer, &failure) ||
+        failure.failure.code == PPN_ERROR_INVALID)
+        return CLI_OK;
+    return cli_failed(import->cli, &failure);
+}
+
 static int import_disk(struct import *import, const char *argument)
 {
     json_auto_t *entry = json_incref(json_object_get(import->disk_options, "entry"));
@@ -377,6 +405,8 @@ static int import_disk(struct import *import, const char *argument)
 
     while (code == CLI_OK && opened < import->data_disk_count)
         code = open_data_disk(import->cli, &import->data_disks[opened++]);
+    if (code == CLI_OK && cli_is_url(argument) && !import->dry_run)
+        code = check_before_download(import, argument);
     if (code == CLI_OK)
         code = cli_image_add(import->cli, argument, request);
 
