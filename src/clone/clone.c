@@ -380,6 +380,7 @@ static void on_summed(void *context, const struct vm_manifest *found,
         manifest->sizes[file] = found->sizes[file];
         manifest->hashes[file] = found->hashes[file];
     }
+    manifest->original_id = *node_task_vm(clone->task);
     struct ppn_failure cause = no_memory;
     char snapshot[PPN_UUID_TEXT];
     ppn_request_id_text(&clone->snapshot, snapshot);

@@ -354,8 +354,10 @@ static void begin(const struct node_call *call, enum node_clone_kind kind)
                                      .subject = imports ? arguments->order.manifest.config.name
                                                         : call->vm.info.config.name,
                                      .asker = call->asker};
-    if (kind == NODE_CLONE)
-        node_counters_inherit(call->flows, &call->vm.info.id, &call->task);
+    const struct ppn_request_id *original =
+        imports ? &arguments->order.manifest.original_id : &call->vm.info.id;
+    if (kind != NODE_EXPORT && !ppn_all_zero(original->bytes, sizeof(*original)))
+        node_counters_inherit(call->flows, original, &call->task);
     node_clone_describe(kind, &arguments->order, &task);
     node_serve_begin_task(call->flows, call->request, &task);
 }

@@ -99,6 +99,7 @@ static bool finish_export(struct decrypt *decrypt)
     static const uint8_t end[2 * EXPORT_BLOCK];
     const struct decrypt_source *source = &decrypt->source;
     struct ppn_vm_config *config = &decrypt->manifest.config;
+    decrypt->manifest.original_id = source->file.manifest.original_id;
     decrypt->manifest.no_cloud_init = source->file.manifest.no_cloud_init;
     *config = source->file.manifest.config;
     ppn_vm_config_resolved(config);

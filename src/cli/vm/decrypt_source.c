@@ -50,6 +50,7 @@ static bool read_inside(const struct decrypt_source *source, const char *name, s
 static bool take_record(struct decrypt_source *source, const struct vm_record *record)
 {
     source->file.manifest.config = record->config;
+    source->file.manifest.original_id = record->id;
     source->file.manifest.no_cloud_init = record->status.no_cloud_init;
     return record->config.demand.encrypted ||
            REFUSE(source, "%s is not encrypted; ppn export writes it into a file",

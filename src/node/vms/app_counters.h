@@ -10,7 +10,7 @@
  *
  *   event or failure                          result
  *   the VM moves, fails over or is reverted   it keeps its counters
- *   it is cloned, or restored as a new VM     the new VM starts with a copy of them
+ *   a clone, import or restore creates a VM   the new VM starts with a copy of them
  *   the node has missed another's setting     the guest gets those values when they arrive
  *   the node is not trusted, or is full       it answers with the counters, but raises none */
 
@@ -30,7 +30,7 @@ enum ppn_error node_counters_raise(const struct node_flows *flows, const struct 
                                    const json_t *values, node_shared_done_fn *done, void *context,
                                    struct ppn_failure *failure) PPN_CHECK;
 
-/* Call it before a VM is created from another's backup or snapshot. A failure is only logged, because
- * it must not keep the owner from the data. */
+/* Call it before a VM is created from another's backup, export or snapshot. A failure is only logged,
+ * because it must not keep the owner from the data. */
 void node_counters_inherit(const struct node_flows *flows, const struct ppn_request_id *original,
                            const struct ppn_request_id *vm);

@@ -91,10 +91,14 @@ json_t *vm_manifest_to_json(const struct vm_manifest *manifest)
             return NULL;
         }
     }
-    return json_pack("{s:s, s:i, s:o, s:b, s:o}", "format", FORMAT, "version",
-                     vm_manifest_version(&manifest->config), "config",
-                     vm_config_to_json(&manifest->config), "no_cloud_init", manifest->no_cloud_init,
-                     "files", files);
+
+    char original[PPN_UUID_TEXT];
+    bool known = !ppn_all_zero(manifest->original_id.bytes, sizeof(manifest->original_id));
+    ppn_request_id_text(&manifest->original_id, original);
+    return json_pack("{s:s, s:i, s:s*, s:o, s:b, s:o}", "format", FORMAT, "version",
+                     vm_manifest_version(&manifest->config), "original_id", known ? original : NULL,
+                     "config", vm_config_to_json(&manifest->config), "no_cloud_init",
+                     manifest->no_cloud_init, "files", files);
 }
 
 static enum ppn_error damaged(const char *why, struct ppn_failure *failure)
@@ -175,6 +179,9 @@ enum ppn_error vm_manifest_from_json(const json_t *object, struct vm_manifest *m
     const char *contradiction = vm_manifest_contradiction(version, &manifest->config);
     if (contradiction != NULL)
         return damaged(contradiction, failure);
+    const char *original = json_string_value(json_object_get(object, "original_id"));
+    if (original != NULL && ppn_request_id_parse(original, &manifest->original_id) != PPN_OK)
+        return damaged("\"original_id\" is not a UUID", failure);
     manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
     return read_files(json_object_get(object, "files"), manifest, failure);
 }

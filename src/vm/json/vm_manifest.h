@@ -41,6 +41,7 @@ enum vm_manifest_file {
 
 struct vm_manifest {
     struct ppn_vm_config config;
+    struct ppn_request_id original_id; /* the exported VM, or zero if the file does not say */
     bool no_cloud_init;
     uint64_t sizes[VM_MANIFEST_FILES]; /* 0 if there is no such file */
     struct ppn_hash hashes[VM_MANIFEST_FILES];

@@ -38,6 +38,22 @@ Test(manifest, an_import_takes_the_sizes_but_not_the_placement)
     cr_assert(manifest.config.group[0] == '\0' && ppn_hash_is_zero(&demand->image_hash));
 }
 
+Test(manifest, the_id_of_the_original_is_optional_and_needs_no_new_version)
+{
+    cr_assert_eq(parse(first, strlen(first)), PPN_OK);
+    json_auto_t *without = vm_manifest_to_json(&manifest);
+    cr_assert_null(json_object_get(without, "original_id"));
+
+    manifest.original_id.bytes[3] = 7;
+    json_auto_t *with = vm_manifest_to_json(&manifest);
+    cr_assert_eq(json_integer_value(json_object_get(with, "version")), 1);
+    cr_assert_eq(vm_manifest_from_json(with, &again, NULL), PPN_OK);
+    cr_assert(ppn_request_id_equal(&again.original_id, &manifest.original_id));
+
+    json_object_set_new(with, "original_id", json_string("web"));
+    cr_assert_eq(vm_manifest_from_json(with, &again, NULL), PPN_ERROR_INVALID);
+}
+
 Test(manifest, a_cut_one_is_refused)
 {
     for (size_t size = 0; size < strlen(first); size++)
