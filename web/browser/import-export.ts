@@ -1,4 +1,4 @@
-// tests/system/web/import-export: an unencrypted export is imported into a pool that encrypts new VMs.
+// tests/system/web/import-export: an unencrypted export and a disk image are added to a pool that encrypts new VMs.
 import assert from "node:assert/strict";
 import type { Vm } from "../src/api/schema.ts";
 import { button, confirm, checkScreen, ppn, visit } from "./lab.ts";
@@ -40,5 +40,32 @@ await visit("n1", async (here) => {
     await confirm(page, "Import");
     const { vms } = JSON.parse(await ppn("n1", "show", "copy", "--json")) as { vms: Vm[] };
     assert.deepEqual([vms.map(({ encrypted }) => Boolean(encrypted)), uploads], [[false], 1]);
+  });
+
+  await here.step("a disk becomes an image only with consent, which an ISO does not need", async () => {
+    const plaintext = dialog.getByRole("checkbox", { name: "Store it without encryption" });
+    const choose = dialog.getByLabel("File", { exact: true });
+    const disk = file.replace(/copy.ppnvm$/, "disk.raw");
+    let images = 0;
+    page.on("request", (request) => {
+      if (request.url().includes("/web/uploads/")) images++;
+    });
+    await page.goto(page.url().replace(/#.*/, "") + "#/settings/images");
+    await button(page, "Add a disk or an ISO").click();
+    await choose.setInputFiles({ name: "other.raw", mimeType: "application/octet-stream", buffer: Buffer.alloc(512) });
+    await plaintext.check();
+    await choose.setInputFiles({ name: "Setup.ISO", mimeType: "application/octet-stream", buffer: Buffer.alloc(512) });
+    await plaintext.waitFor({ state: "detached" });
+
+    await choose.setInputFiles(disk);
+    await button(dialog, "Upload").click();
+    await dialog.getByText("New VMs are encrypted, but images are not.").waitFor();
+    await checkScreen(page, "image-consent");
+    assert.equal(images, 0);
+
+    await plaintext.check();
+    await confirm(page, "Upload");
+    assert.equal(images, 1);
+    assert.match(await ppn("n1", "image", "ls"), /^disk /m);
   });
 });

@@ -170,6 +170,17 @@ static int take_disk(const struct cli_arg *arg)
     return CLI_OK;
 }
 
+/* An installer holds none of the owner's data. */
+static void warn_of_plaintext(struct cli *cli, const char *source)
+{
+    json_auto_t *state = disk_name_ends(source, ".iso") ? NULL : cli_fetch(cli, "/v1/encryption");
+    if (cli_flag(state, "default"))
+        (void)fputs(
+            "This pool encrypts new VMs, but images are not encrypted. To store a server's disk\n"
+            "encrypted, use ppn import instead.\n",
+            stderr);
+}
+
 static int cmd_image(struct cli *cli)
 {
     const char *verb = cli->args[0], *argument = cli->args[1];
@@ -204,6 +215,8 @@ static int cmd_image(struct cli *cli)
     if (uefi && bios)
         return cli_usage(cli, "give --uefi or --bios, not both");
     request.firmware = uefi ? "uefi" : bios ? "bios" : NULL;
+    if (!cli->json) /* the web UI has asked, and would show this as the cause of a failure */
+        warn_of_plaintext(cli, argument);
     return cli_image_add(cli, argument, request);
 }
 

@@ -3,9 +3,10 @@ import { ApiError, command, path, upload } from "../../api/client.ts";
 import type { Image } from "../../api/schema.ts";
 import { bytes } from "../../lib/format.ts";
 import { useMay } from "../../store/session.ts";
-import { Choices, Field, FormDialog, Note, Progress, TextField } from "../../ui/index.ts";
+import { Checkbox, Choices, Field, FormDialog, Note, Progress, TextField } from "../../ui/index.ts";
 import { useForm, useLifetime } from "./hooks.ts";
 import { freeName, nameLike } from "./names.ts";
+import { useEncryption } from "./useEncryption.ts";
 
 export type Step = Parameters<typeof Progress>[0];
 
@@ -47,6 +48,49 @@ function fileNameOf(url: string): string {
   return parts.at(-1) ?? "";
 }
 
+const isIso = (fileName: string): boolean => /\.iso(\.(xz|gz|zst|bz2|zip))?$/i.test(fileName);
+
+/**
+ * Images are never encrypted, and a disk may hold a server's data, so a pool that encrypts new VMs stores one only with consent. The
+ * consent applies to one `source`, and is also needed if the pool's setting cannot be loaded.
+ */
+function usePlaintextConsent(source: File | string | undefined, fileName: string) {
+  const { data, error } = useEncryption();
+  const [accepted, setAccepted] = useState<File | string>();
+  const needed = Boolean(source) && !isIso(fileName) && (data ? data.default : Boolean(error));
+  const given = accepted === source;
+
+  const check = () => {
+    if (needed && !given)
+      throw new ApiError("refused", "New VMs are encrypted, but images are not. To continue, select “Store it without encryption”.");
+  };
+
+  const box = needed && (
+    <Checkbox
+      label="Store it without encryption"
+      hint="Anyone who steals a machine can read an image, even if its VMs are encrypted. To store a server’s disk encrypted, choose New VM, then “Import a server”, on an owner device."
+      checked={given}
+      onChange={(checked) => setAccepted(checked ? source : undefined)}
+    />
+  );
+
+  return { pending: !data && !error, check, box };
+}
+
+/** It is hidden rather than removed, so that it keeps its file. */
+function FileField({ hidden, onChange }: { hidden: boolean; onChange: (file?: File) => void }) {
+  return (
+    <div hidden={hidden}>
+      <Field
+        label="File"
+        hint="An installer (ISO) or a disk image (qcow2, raw, VMDK, VHD, VHDX, VDI or OVA). Compressed files are supported."
+      >
+        {(ids) => <input {...ids} type="file" required={!hidden} onChange={(event) => onChange(event.currentTarget.files?.[0])} />}
+      </Field>
+    </div>
+  );
+}
+
 interface Props {
   images: readonly Image[];
   onAdded: (name: string, ovf?: Ovf) => void;
@@ -62,9 +106,11 @@ export function AddImage({ images, onAdded, onClose }: Props) {
   const source = form.from === "file" ? (file?.name ?? "") : fileNameOf(form.url);
   const suggested = source && freeName(nameLike(source, "image"), images);
   const name = form.name.trim() || suggested || "image";
+  const consent = usePlaintextConsent(form.from === "file" ? file : form.url, source);
   const add = async () => {
     if (!/^[a-z0-9][a-z0-9.-]*$/.test(name))
       throw new ApiError("invalid", `Use only lowercase letters, digits, dots and hyphens in the name. Try ${nameLike(name, "image")}.`);
+    consent.check();
     let result: Added["result"];
     try {
       if (form.from === "file" && file) ({ result } = await sendFile(path`/web/uploads/${name}?file=${file.name}`, file, setStep, signal));
@@ -83,7 +129,13 @@ export function AddImage({ images, onAdded, onClose }: Props) {
     onAdded(name, result?.ovf);
   };
   return (
-    <FormDialog title="Add a disk or an ISO" action={form.from === "file" ? "Upload" : "Download"} onSubmit={add} onClose={onClose}>
+    <FormDialog
+      title="Add a disk or an ISO"
+      action={form.from === "file" ? "Upload" : "Download"}
+      disabled={consent.pending}
+      onSubmit={add}
+      onClose={onClose}
+    >
       {own && (
         <Choices
           label="From"
@@ -95,16 +147,7 @@ export function AddImage({ images, onAdded, onClose }: Props) {
           ]}
         />
       )}
-      <div hidden={form.from !== "file"}>
-        <Field
-          label="File"
-          hint="An installer (ISO) or a disk image (qcow2, raw, VMDK, VHD, VHDX, VDI or OVA). Compressed files are supported."
-        >
-          {(ids) => (
-            <input {...ids} type="file" required={form.from === "file"} onChange={(event) => setFile(event.currentTarget.files?.[0])} />
-          )}
-        </Field>
-      </div>
+      <FileField hidden={form.from !== "file"} onChange={setFile} />
       {form.from === "url" && <TextField label="Address" type="url" required placeholder="https://" {...bind("url")} />}
       {form.from === "url" && (
         <TextField label="SHA-256" hint="Optional. The download is verified against this checksum." {...bind("sha256")} />
@@ -113,6 +156,7 @@ export function AddImage({ images, onAdded, onClose }: Props) {
       {images.some((image) => image.name === name) && (
         <Note tone="warn">An image with this name already exists. New VMs will use the new image, and existing VMs are not affected.</Note>
       )}
+      {consent.box}
       {step && (
         <>
           <Progress {...step} />
