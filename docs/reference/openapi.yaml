@@ -627,6 +627,7 @@ paths:
   /v1/encryption/key:
     parameters:
       - { name: default, in: query, required: true, schema: { type: integer, enum: [0, 1] }, description: Whether new VMs are encrypted }
+      - { name: await_swap, in: query, schema: { type: integer, enum: [1] }, description: "With `default=1`, in a pool that has no key yet: encrypt new VMs only once no machine has unencrypted swap" }
     put:
       operationId: encryption_key
       summary: Sets the pool key. Use `ppn encryption on`, which verifies the recovery phrase first
@@ -5441,6 +5442,7 @@ components:
         schema: { type: integer, enum: [1] }
         "on": { type: boolean, description: The pool has a key }
         default: { type: boolean, description: New VMs are encrypted }
+        awaits_swap: { type: boolean, description: "`default` is false, and becomes true as soon as no machine has unencrypted swap. Setting `default` ends the waiting" }
         helpers: { type: array, items: { type: string }, description: The only machines that may act as helpers. An empty list allows any other member }
         paper_seconds: { type: integer, description: How much longer an entered recovery phrase stays loaded on this node }
         takes_backup_key: { type: boolean, description: "Set after a recovery phrase was entered, if this node has /v1/backup-phrase" }

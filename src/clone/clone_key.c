@@ -6,6 +6,7 @@
 
 #include "base/step.h"
 #include "encryption/keys/keys.h"
+#include "encryption/keys/new_vms.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_firewall.h"
@@ -94,7 +95,7 @@ enum ppn_error node_clone_key_check(const struct node_flows *flows, const struct
 void node_clone_key_notes(struct node_task *task, const struct node_flows *flows,
                           const struct ppn_vm_config *config)
 {
-    if (!config->demand.encrypted && node_keys_default(flows->keys))
+    if (!config->demand.encrypted && node_new_vms_encrypted(flows))
         node_task_advise(
             task, PPN_NEXT(ENCRYPT, config->name),
             "%s is not encrypted, because the original was not. To encrypt it, run: {next}",

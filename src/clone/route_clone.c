@@ -15,6 +15,7 @@
 #include "clone/clone_group.h"
 #include "clone/clone_key.h"
 #include "encryption/keys/keys.h"
+#include "encryption/keys/new_vms.h"
 #include "image/image_format.h"
 #include "node/api/action.h"
 #include "node/api/remote.h"
@@ -155,8 +156,8 @@ static enum ppn_error settle_encryption(const struct node_call *call, struct ppn
     struct node_member asker = {0};
     enum node_pool_encrypts pool = NODE_ENCRYPTS_NEVER;
     if (node_keys_public(call->flows->keys, NULL))
-        pool = node_keys_default(call->flows->keys) ? NODE_ENCRYPTS_BY_DEFAULT
-                                                    : NODE_ENCRYPTS_IF_ASKED;
+        pool =
+            node_new_vms_encrypted(call->flows) ? NODE_ENCRYPTS_BY_DEFAULT : NODE_ENCRYPTS_IF_ASKED;
     (void)node_member_by_id(call->flows->pool, &call->asker, &asker);
     asked.has_encrypted = arguments->has_encrypted;
     asked.has_copy = (arguments->change.fields & ppn_vm_field_bit("copy")) != 0;

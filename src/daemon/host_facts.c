@@ -169,6 +169,7 @@ static void on_timer(void *context)
     collect(facts);
     os_timer_poll(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
     collect_disk_low(facts->pool);
+    facts->hooks.polled(facts->hooks.context);
 }
 
 void node_host_facts_touch(struct node_host_facts *facts)

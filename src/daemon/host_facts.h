@@ -21,6 +21,8 @@ struct node_host_facts_hooks {
     void (*add_vms)(void *context, struct ppn_load *load);
     /* `body` is borrowed. */
     void (*publish)(void *context, enum gossip_plane plane, struct ppn_slice body);
+    /* The regular collection has refreshed the pool's load. */
+    void (*polled)(void *context);
     /* The first KVM probe ended, or a later one had another result. `cpu` is borrowed. */
     void (*kvm_probed)(void *context, const char *cpu);
 };

@@ -3,6 +3,7 @@
 #include "daemon/node.h"
 #include "daemon/offer.h"
 #include "daemon/space.h"
+#include "encryption/keys/new_vms.h"
 #include "failover/takeover.h"
 #include "failover/takeover_orphans.h"
 #include "node/images/images.h"
@@ -71,11 +72,18 @@ static void on_kvm_probed(void *context, const char *cpu)
     node_autostart_kvm_probed(node->autostart, cpu);
 }
 
+static void on_polled(void *context)
+{
+    const struct node *node = context;
+    node_new_vms_poll(&node->flows);
+}
+
 enum ppn_error node_open_host_facts(struct node *node, struct ppn_failure *failure)
 {
     struct node_host_facts_config config = {
         .pool = &node->pool,
-        .hooks = {node, observed_endpoint, add_services, add_vms, publish, on_kvm_probed},
+        .hooks = {node, observed_endpoint, add_services, add_vms, publish, on_polled,
+                  on_kvm_probed},
     };
     enum ppn_error error = node_host_facts_open(&config, &node->host_facts, failure);
     if (error == PPN_OK)

@@ -5,6 +5,7 @@
 #include "node/api/vm_view.h"
 #include "node/images/images.h"
 #include "encryption/keys/keys.h"
+#include "encryption/keys/new_vms.h"
 #include "failover/leases.h"
 #include "failover/takeover.h"
 #include "node/membership/log.h"
@@ -349,7 +350,7 @@ static enum node_pool_encrypts pool_encrypts(void *context)
     const struct node *node = context;
     if (!node_keys_public(node->flows.keys, NULL))
         return NODE_ENCRYPTS_NEVER;
-    return node_keys_default(node->flows.keys) ? NODE_ENCRYPTS_BY_DEFAULT : NODE_ENCRYPTS_IF_ASKED;
+    return node_new_vms_encrypted(&node->flows) ? NODE_ENCRYPTS_BY_DEFAULT : NODE_ENCRYPTS_IF_ASKED;
 }
 
 static bool is_away(void *context, const struct ppn_node_id *member)

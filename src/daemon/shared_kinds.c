@@ -5,6 +5,7 @@
 #include "backup/schedule_setting.h"
 #include "change/annotations.h"
 #include "devices/people/people.h"
+#include "encryption/keys/new_vms.h"
 #include "node/images/image_shares.h"
 #include "node/vms/app_counters.h"
 #include "node/vms/rented_images.h"
@@ -81,6 +82,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"backup-verified/", &automatic},
     {"backup-view/", &automatic},
     {"devices-seen/", &automatic},
+    {NODE_AWAITS_SWAP, &automatic},
     {"https/old-devices", &automatic},
     {"https/used/", &automatic},
     {RENTED_IMAGES_PREFIX, &automatic},

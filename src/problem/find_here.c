@@ -6,6 +6,7 @@
 #include "devices/api/page.h"
 #include "devices/vpn/vpn.h"
 #include "encryption/api/encryption_view.h"
+#include "encryption/keys/new_vms.h"
 #include "host/os_release.h"
 #include "https/https.h"
 #include "monitor/alerts.h"
@@ -79,6 +80,16 @@ static const char *refused_name(const struct node_pool *pool)
     return admission_name_matches(pool->name, asked, id) ? NULL : asked;
 }
 
+static void find_unencrypted_new_vms(const struct node_flows *flows, struct problem_list *list)
+{
+    struct ppn_node_id machines[KEYS_MEMBERS_MAX];
+    uint32_t count = node_new_vms_obstacles(flows, machines);
+    for (uint32_t i = 0; i < count; i++) {
+        struct problem_subject machine = node_problem_subject(flows->pool, &machines[i]);
+        problem_evaluate_new_vms(list, &machine);
+    }
+}
+
 void node_problems_find_here(const struct node_flows *flows, bool full, struct problem_list *list)
 {
     const struct node_pool *pool = flows->pool;
@@ -118,6 +129,7 @@ void node_problems_find_here(const struct node_flows *flows, bool full, struct p
                "check that dnsmasq is installed: {next}");
     read_phase(flows, &host);
     problem_evaluate_host(list, &host);
+    find_unencrypted_new_vms(flows, list);
     if (full) {
         struct host_prerequisites found = host_prerequisites(host_runs_os());
         problem_judge_prerequisites(list, &host.subject, &found);

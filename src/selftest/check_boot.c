@@ -9,6 +9,7 @@
 #include "base/features.h"
 #include "base/json.h"
 #include "encryption/keys/keys.h"
+#include "encryption/keys/new_vms.h"
 #include "node/api/action.h"
 #include "node/vms/spawn/placement_view.h"
 #include "selftest/guest_image.h"
@@ -184,8 +185,7 @@ static enum placement_reason choose_machine(const struct selftest *test, struct 
                                       .vcpus = 1,
                                       .private_only = true,
                                       .allow_emulation = true,
-                                      .encrypted = node_keys_public(flows->keys, NULL) &&
-                                                   node_keys_default(flows->keys)};
+                                      .encrypted = node_new_vms_encrypted(flows)};
     const struct placement_request request = {.demand = &demand,
                                               .asker_rights = node_rights(flows->pool),
                                               .features_required = PPN_FEATURE_SELFTEST};

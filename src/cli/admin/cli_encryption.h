@@ -11,7 +11,7 @@
  * already, this only sets the default for new VMs. Prints the result, and returns an exit code. */
 int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase);
 
-/* Switches encryption on after a yes. New VMs are encrypted only if no machine has unencrypted swap,
+/* Switches encryption on after a yes. New VMs are encrypted only once no machine has unencrypted swap,
  * because such a machine would neither run nor replicate them. */
 int cli_encryption_accept(struct cli *cli, bool new_phrase);
 

@@ -17,6 +17,8 @@
 
 enum { SECONDS_A_MINUTE = 60 };
 
+enum new_vms { NEW_VMS_PLAIN, NEW_VMS_ENCRYPTED, NEW_VMS_AWAIT_SWAP };
+
 static const json_t *find_node(const json_t *state, const char *who)
 {
     return cli_node_find(json_object_get(state, "nodes"), who);
@@ -76,9 +78,13 @@ static int take_phrase(struct cli *cli, bool new_phrase, struct cli_phrase *phra
                     "lost, run: {next}");
 }
 
-static int create_pool_key(struct cli *cli, const json_t *state, bool by_default, bool new_phrase,
-                           json_t **answer)
+static int create_pool_key(struct cli *cli, const json_t *state, enum new_vms new_vms,
+                           bool new_phrase, json_t **answer)
 {
+    static const char *const targets[] = {[NEW_VMS_PLAIN] = "/v1/encryption/key?default=0",
+                                          [NEW_VMS_ENCRYPTED] = "/v1/encryption/key?default=1",
+                                          [NEW_VMS_AWAIT_SWAP] =
+                                              "/v1/encryption/key?default=1&await_swap=1"};
     struct cli_phrase phrase = {0};
     if (cli_encryption_self(state) == NULL)
         return cli_fail(cli, PPN_ERROR_REFUSED, PPN_NEXT(STATUS),
@@ -95,9 +101,7 @@ static int create_pool_key(struct cli *cli, const json_t *state, bool by_default
     if (code == CLI_OK)
         code = take_phrase(cli, new_phrase, &phrase);
     if (code == CLI_OK)
-        code = cli_phrase_send(
-            cli, &phrase,
-            by_default ? "/v1/encryption/key?default=1" : "/v1/encryption/key?default=0", answer);
+        code = cli_phrase_send(cli, &phrase, targets[new_vms], answer);
     if (code == CLI_OK)
         (void)cli_phrase_enrol(cli, &phrase.certificate);
     (void)sodium_munlock(&phrase, sizeof(phrase));
@@ -106,7 +110,7 @@ static int create_pool_key(struct cli *cli, const json_t *state, bool by_default
     return code;
 }
 
-int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
+static int turn_on(struct cli *cli, enum new_vms new_vms, bool new_phrase)
 {
     json_auto_t *answer = NULL;
     int code = CLI_OK;
@@ -114,18 +118,24 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
     if (state == NULL)
         return code;
     if (!cli_flag(state, "on"))
-        code = create_pool_key(cli, state, by_default, new_phrase, &answer);
+        code = create_pool_key(cli, state, new_vms, new_phrase, &answer);
     else if (new_phrase)
         code = cli_fail(cli, PPN_ERROR_REFUSED, PPN_NEXT(ROTATE_KEY),
                         "this pool already has a key. To get a new recovery phrase, run: {next}");
+    else if (new_vms == NEW_VMS_AWAIT_SWAP) /* someone was faster, and their default stays */
+        answer = json_incref(state);
     else
-        code = cli_simple(cli, API_POST, "/v1/encryption", json_pack("{sb}", "default", by_default),
-                          &answer);
+        code = cli_simple(cli, API_POST, "/v1/encryption",
+                          json_pack("{sb}", "default", new_vms == NEW_VMS_ENCRYPTED), &answer);
     if (answer != NULL && !cli_flag(state, "on"))
         cli_devices_unlock_or_warn(cli);
     cli_backup_key_erase(cli);
     if (answer != NULL && !cli->json) {
-        if (!by_default)
+        if (cli_flag(answer, "awaits_swap"))
+            (void)puts("Encryption is on. New VMs stay unencrypted for now, so that every machine "
+                       "can run them.\n"
+                       "They are encrypted as soon as no machine has unencrypted swap.");
+        else if (!cli_flag(answer, "default"))
             cli_advise(cli, stdout, PPN_NEXT(RUN_ENCRYPTED),
                        "Encryption is on. To encrypt a new VM, use: {next}");
         else
@@ -137,6 +147,11 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
         cli_encryption_warn(cli, answer, stdout);
     }
     return code;
+}
+
+int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
+{
+    return turn_on(cli, by_default ? NEW_VMS_ENCRYPTED : NEW_VMS_PLAIN, new_phrase);
 }
 
 static bool all_are_alive(const json_t *state, const char *)
@@ -157,15 +172,7 @@ int cli_encryption_accept(struct cli *cli, bool new_phrase)
         state = cli_encryption_await(cli, state, all_are_alive, NULL);
 
     bool has_swap = ppn_json_item(json_object_get(state, "nodes"), "opens", "swap") != NULL;
-    int code = cli_encryption_on(cli, !has_swap, new_phrase);
-
-    if (code == CLI_OK && has_swap)
-        (void)printf("New VMs stay unencrypted, so that every machine can still run them. When no "
-                     "machine has\n"
-                     "unencrypted swap, %s\n",
-                     host_runs_os() ? "select \"Encrypt new VMs\" under Settings in the web UI."
-                                    : "run: sudo ppn encryption on --default");
-    return code;
+    return turn_on(cli, has_swap ? NEW_VMS_AWAIT_SWAP : NEW_VMS_ENCRYPTED, new_phrase);
 }
 
 /* Posts `body` unless it is NULL, and prints the state of encryption. */

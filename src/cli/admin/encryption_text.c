@@ -210,7 +210,9 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
     } else {
         cli_fact(cli, "new VMs", CLI_BOLD, "%s",
                  cli_flag(state, "default") ? "are encrypted, unless you use --no-encrypt"
-                                            : "are encrypted only with ppn run --encrypt");
+                 : cli_flag(state, "awaits_swap")
+                     ? "are not encrypted while a machine has unencrypted swap"
+                     : "are encrypted only with ppn run --encrypt");
         cli_fact(cli, "VMs", CLI_PLAIN, "%lld encrypted, %lld not%s",
                  (long long)cli_number(state, "encrypted_vms", 0),
                  (long long)cli_number(state, "plain_vms", 0),

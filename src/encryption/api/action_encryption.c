@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/step.h"
 #include "encryption/api/encryption_view.h"
+#include "encryption/keys/new_vms.h"
 #include "encryption/keys/rotation.h"
 #include "encryption/keys/sealing.h"
 #include "node/api/action.h"
@@ -49,7 +50,7 @@ static bool allows(const struct node_call *call, bool with_phrase)
 struct pending {
     const struct node_flows *flows;
     struct api_request *request;
-    bool by_default, rotates;
+    bool by_default, awaits_swap, rotates;
     size_t size;
     struct node_phrase_secrets secret;
     /* the current phrase, which may follow in a rotation's body */
@@ -62,6 +63,7 @@ static void on_gone(void *context, struct api_request *request)
     struct pending *pending = context;
     (void)request;
     node_keys_forget(pending->flows->keys, pending);
+    node_shared_forget(pending->flows->shared, pending);
     sodium_free(pending);
 }
 
@@ -84,6 +86,26 @@ static void finish(struct pending *pending, const struct ppn_failure *failure, j
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     finish(context, failure, NULL);
+}
+
+/* A record that remains is harmless if the signed default is on. */
+static void on_waiting_removed(void *context, const struct ppn_failure *failure)
+{
+    struct pending *pending = context;
+    finish(pending, pending->by_default ? NULL : failure, NULL);
+}
+
+/* The owner's choice of a default replaces the waiting for swap (new_vms.h). */
+static void on_default_chosen(void *context, const struct ppn_failure *cause)
+{
+    struct pending *pending = context;
+    struct node_shared *shared = pending->flows->shared;
+    struct ppn_failure failure;
+    if (cause != NULL || node_shared_get(shared, NODE_AWAITS_SWAP) == NULL)
+        finish(pending, cause, NULL);
+    else if (node_shared_set(shared, NODE_AWAITS_SWAP, NULL, NODE_SHARED_ALL, on_waiting_removed,
+                             pending, &failure) != PPN_OK)
+        on_waiting_removed(pending, &failure);
 }
 
 static size_t on_body(void *context, struct api_request *request, struct ppn_slice bytes)
@@ -142,24 +164,58 @@ static struct pending *begin(const struct node_call *call, void (*use)(struct pe
 static void switch_on(struct pending *pending)
 {
     struct ppn_failure failure;
-    enum ppn_error error = node_keys_switch_on(pending->flows->keys, &pending->secret.pool,
-                                               pending->by_default, on_done, pending, &failure);
+    enum ppn_error error =
+        node_keys_switch_on(pending->flows->keys, &pending->secret.pool, pending->by_default,
+                            pending->awaits_swap ? on_done : on_default_chosen, pending, &failure);
     sodium_memzero(&pending->secret, sizeof(pending->secret));
     if (error != PPN_OK)
         finish(pending, &failure, NULL);
 }
 
+/* Without the record, nothing would report or end the exception, so it is not made. */
+static void on_waiting_stored(void *context, const struct ppn_failure *failure)
+{
+    struct pending *pending = context;
+    pending->by_default = failure != NULL;
+    switch_on(pending);
+}
+
+/* A pool that has its key keeps the default that it has. */
+static void switch_on_and_await_swap(struct pending *pending)
+{
+    const struct node_flows *flows = pending->flows;
+    struct ppn_failure failure;
+    json_auto_t *waiting = json_object();
+    if (node_keys_public(flows->keys, NULL)) {
+        (void)ppn_fail_with(&failure, PPN_ERROR_EXISTS, PPN_NEXT(SHOW_ENCRYPTION),
+                            "the pool already has a key; see {next}");
+        finish(pending, &failure, NULL);
+    } else if (waiting == NULL ||
+               node_shared_set(flows->shared, NODE_AWAITS_SWAP, waiting, NODE_SHARED_ALL,
+                               on_waiting_stored, pending, &failure) != PPN_OK) {
+        on_waiting_stored(pending, &failure);
+    }
+}
+
 static void run_key(const struct node_call *call)
 {
     const char *setting = api_request_parameter(call->request, "default");
+    const char *awaits = api_request_parameter(call->request, "await_swap");
     if (setting == NULL || (strcmp(setting, "0") != 0 && strcmp(setting, "1") != 0)) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
                         "say whether new VMs are encrypted: ?default=1 or ?default=0");
         return;
     }
-    struct pending *pending = begin(call, switch_on);
-    if (pending != NULL)
+    if (awaits != NULL && (strcmp(awaits, "1") != 0 || setting[0] != '1')) {
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "await_swap must be 1, and requires default=1");
+        return;
+    }
+    struct pending *pending = begin(call, awaits != NULL ? switch_on_and_await_swap : switch_on);
+    if (pending != NULL) {
         pending->by_default = setting[0] == '1';
+        pending->awaits_swap = awaits != NULL;
+    }
 }
 
 static void hold(struct pending *pending)
@@ -339,8 +395,12 @@ static void run_settings(const struct node_call *call)
             change.named[change.named_count++] = member.id;
     }
     struct pending *pending = begin(call, NULL);
-    if (pending != NULL &&
-        node_keys_change(call->flows->keys, &change, on_done, pending, &failure) != PPN_OK)
+    if (pending == NULL)
+        return;
+    pending->by_default = change.by_default;
+    if (node_keys_change(call->flows->keys, &change,
+                         change.sets_default ? on_default_chosen : on_done, pending,
+                         &failure) != PPN_OK)
         finish(pending, &failure, NULL);
 }
 

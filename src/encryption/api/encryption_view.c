@@ -5,6 +5,7 @@
 
 #include "base/advice_json.h"
 #include "encryption/keys/keys.h"
+#include "encryption/keys/new_vms.h"
 #include "encryption/keys/rotation.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
@@ -13,16 +14,6 @@ static json_t *name_json(const struct node_pool *pool, const struct ppn_node_id 
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     return json_string(node_member_name(pool, id, scratch));
-}
-
-static bool has_clear_swap(const struct node_pool *pool, const struct keys_view_member *member)
-{
-    struct gossip_member seen;
-    struct ppn_load load;
-    if (member->self)
-        return pool->load.clear_swap;
-    return node_gossip_member(pool, &member->id, &seen) == PPN_OK &&
-           node_member_load(&seen, &load) && load.clear_swap;
 }
 
 /* Returns the JSON word for how this machine would get the keys of its VMs after a reboot. */
@@ -36,7 +27,7 @@ static const char *opening(const struct node_pool *pool, const struct keys_view 
         return "old";
     if (member->away)
         return "away";
-    if (has_clear_swap(pool, member))
+    if (node_has_clear_swap(pool, member))
         return "swap";
     return view->on && keys_view_opens(view, index, 0) ? "itself" : "paper";
 }
@@ -133,6 +124,7 @@ static void add_rotation(json_t *state, const struct node_flows *flows,
 json_t *node_encryption_json(const struct node_flows *flows)
 {
     struct keys_view view, sealing;
+    struct ppn_node_id obstacles[KEYS_MEMBERS_MAX];
     struct counting counting = {.pool = flows->pool,
                                 .view = &view,
                                 .sealing = &sealing,
@@ -148,14 +140,15 @@ json_t *node_encryption_json(const struct node_flows *flows)
         (void)json_array_append_new(named, name_json(flows->pool, &view.named[i]));
     node_vm_each(flows->directory, count_vm, &counting);
     json_t *state =
-        json_pack("{sb sb so sI so sI sI so}", "on", view.on, "default", view.on && view.by_default,
-                  "helpers", named, "paper_seconds", (json_int_t)view.phrase_s, "nodes", nodes,
-                  "encrypted_vms", counting.encrypted, "plain_vms", counting.plain, "waiting",
-                  counting.waiting);
+        json_pack("{sb sb so sI so sI sI so}", "on", view.on, "default",
+                  node_new_vms_encrypted(flows), "helpers", named, "paper_seconds",
+                  (json_int_t)view.phrase_s, "nodes", nodes, "encrypted_vms", counting.encrypted,
+                  "plain_vms", counting.plain, "waiting", counting.waiting);
     bool was_sealed = sealing.on || node_shared_get(flows->shared, NODE_WAS_SEALED) != NULL;
     (void)json_object_update_new(state,
-                                 json_pack("{sb sb}", "was_sealed", was_sealed, "self_sealed",
-                                           node_keys_sealed(flows->keys, NULL)));
+                                 json_pack("{sb sb sb}", "was_sealed", was_sealed, "self_sealed",
+                                           node_keys_sealed(flows->keys, NULL), "awaits_swap",
+                                           node_new_vms_obstacles(flows, obstacles) > 0));
     add_rotation(state, flows, &counting);
     return state;
 }

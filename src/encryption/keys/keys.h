@@ -32,8 +32,6 @@ bool node_keys_fit(const struct node_keys *keys, const struct ppn_vm_lock *lock)
 bool node_keys_sealed(const struct node_keys *keys, const struct ppn_node_id *member);
 /* Returns false if the pool has no key. `key` may be NULL. */
 bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key);
-/* Whether a new VM is encrypted if its request does not specify it. */
-bool node_keys_default(const struct node_keys *keys);
 /* Whether this member, which may be this node, waits for `ppn unlock`. */
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
 /* Whether the member has shown that it is at home. Just after it starts, it is neither home nor

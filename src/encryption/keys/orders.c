@@ -33,12 +33,6 @@ bool node_keys_is_present(const struct node_keys *keys, const struct keys_pool_s
     return node_keys_public(keys, &key) && memcmp(&typed, &key, sizeof(key)) == 0;
 }
 
-bool node_keys_default(const struct node_keys *keys)
-{
-    const struct keys_settings *settings = keys_settings(keys->core);
-    return settings != NULL && settings->by_default;
-}
-
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member)
 {
     return keys_location(keys->core, member) == KEYS_AWAY;

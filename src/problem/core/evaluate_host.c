@@ -104,6 +104,11 @@ void problem_evaluate_host(struct problem_list *list, const struct problem_host 
         PROBLEM_ADD(list, LAB, self);
 }
 
+void problem_evaluate_new_vms(struct problem_list *list, const struct problem_subject *machine)
+{
+    PROBLEM_ADD(list, NEW_VMS_UNENCRYPTED, machine);
+}
+
 void problem_judge_prerequisites(struct problem_list *list, const struct problem_subject *self,
                                  const struct host_prerequisites *found)
 {

@@ -238,6 +238,8 @@ struct problem_host {
 };
 
 void problem_evaluate_host(struct problem_list *list, const struct problem_host *host);
+/* `machine` has the unencrypted swap that keeps the pool's new VMs unencrypted. */
+void problem_evaluate_new_vms(struct problem_list *list, const struct problem_subject *machine);
 
 /* `ppn doctor` also calls this, if no daemon is running. */
 void problem_judge_prerequisites(struct problem_list *list, const struct problem_subject *self,

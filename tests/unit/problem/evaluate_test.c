@@ -852,6 +852,9 @@ Test(evaluate, the_services_of_this_machine)
     WITH(host.mesh_plain = host.udp_blocked = host.clear_swap = host.no_helper = true);
     cr_expect(RAISED("mesh-plain") && RAISED("udp-blocked") && RAISED("clear-swap") &&
               RAISED("no-helper"));
+    NOT_RAISED("new-vms-unencrypted");
+    problem_evaluate_new_vms(&list, &host.subject);
+    cr_expect_eq(RAISED("new-vms-unencrypted")->advice.next.action, PPN_ACTION_ENCRYPT_SWAP);
     WITH(host.lacks_smartctl = host.lab = true);
     cr_expect(RAISED("no-smartctl") && RAISED("lab"));
 }

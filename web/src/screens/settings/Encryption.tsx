@@ -61,6 +61,7 @@ function HelpersDialog({ state, onChange, onClose }: { state: State; onChange: (
 function On({ state, onChange }: { state: State; onChange: () => void }) {
   const flip = () => request("POST", "/v1/encryption", { default: !state.default }).then(onChange);
   const { own } = useMay();
+  const unencrypted = state.awaits_swap ? "Not encrypted while a machine has unencrypted swap" : "Not encrypted by default";
   const button = own && (
     <Button small onClick={flip}>
       {state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}
@@ -71,7 +72,7 @@ function On({ state, onChange }: { state: State; onChange: () => void }) {
       <Card title="Encryption" actions={button}>
         <Facts
           rows={[
-            ["New VMs", state.default ? "Encrypted by default" : "Not encrypted by default"],
+            ["New VMs", state.default ? "Encrypted by default" : unencrypted],
             ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
             ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine in the pool"],
           ]}

@@ -108,6 +108,11 @@ export const KEYS: Texts = {
     title: "{name} needs the recovery phrase after a reboot",
     says: "Add a machine or choose one as its helper, so that its encrypted VMs can start without you.",
   },
+  "new-vms-unencrypted": {
+    title: "New VMs are not encrypted",
+    says: "Encrypt the swap space on {name}, which could not run them otherwise.",
+    more: "New VMs are encrypted as soon as no machine has unencrypted swap.",
+  },
   "clear-swap": {
     title: "Encrypt the swap space on {name}",
     says: "It cannot run encrypted VMs while their memory could be written to its disk unencrypted.",
