@@ -10,6 +10,10 @@
 #include "os/os_net_tunnel.h"
 #include "os/os_public.h"
 
+/* No device has these addresses. They give a silent and a hidden router different fingerprints. */
+static const uint8_t silent_mac[PPN_MAC_SIZE] = {};
+static const uint8_t hidden_mac[PPN_MAC_SIZE] = {1};
+
 uint32_t router_probe_fingerprint(const struct router_probe *probe,
                                   const uint8_t mac[static PPN_MAC_SIZE])
 {
@@ -25,6 +29,14 @@ static uint64_t read_link(struct router_probe *probe, uint64_t stored)
     return lan_link_read(probe->boot, probe->interface, stored);
 }
 
+static uint32_t read_hidden_network()
+{
+    struct os_net_address own;
+    if (!os_net_guess_lan_address(&own) || !ppn_address_is_ipv4(own.address))
+        return 0;
+    return ppn_read_u32(own.address + 12) & (uint32_t)(UINT64_MAX << (32 - own.prefix_bits));
+}
+
 static bool is_public(uint32_t ipv4)
 {
     uint8_t address[16];
@@ -38,12 +50,13 @@ struct routers_view router_probe_read(struct router_probe *probe, const struct o
     (void)vm_router_update(&probe->router);
     bool answered = probe->router.name[0] != '\0';
     bool hidden = !answered && os_net_router_is_hidden();
-    const uint8_t no_mac[PPN_MAC_SIZE] = {hidden}; /* gives a hidden router its own fingerprint */
+    const uint8_t *no_mac = hidden ? hidden_mac : silent_mac;
     return (struct routers_view){
         .link = read_link(probe, stored_link),
-        .network = lan->address & lan->mask,
+        .network = hidden ? read_hidden_network() : lan->address & lan->mask,
         .fingerprint = router_probe_fingerprint(probe, answered ? probe->router.mac : no_mac),
         .answered = answered,
         .hidden = hidden,
+        .is_stationary = probe->is_stationary,
         .is_public = lan->router != 0 && is_public(lan->address)};
 }

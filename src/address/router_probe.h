@@ -8,12 +8,13 @@
 #include "base/mac.h"
 #include "vm/net/vm_router.h"
 
-/* Set the first three fields, and zero the rest. */
+/* Set the first four fields, and zero the rest. */
 struct router_probe {
     struct ppn_hash network; /* the pool's id */
     /* The salt of the keys' own fingerprints, so that these tell a thief nothing more. */
     struct ppn_node_id salt;
     uint64_t boot; /* a hash of the kernel's boot id */
+    bool is_stationary;
 
     struct vm_router router;
     char interface[OS_INTERFACE_NAME_MAX + 1]; /* the last one that had the default route */

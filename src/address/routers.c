@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "address/routers.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,11 +13,14 @@
 #include "base/endpoint.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "host/battery.h"
 #include "host/facts.h"
 #include "node/mesh/mesh.h"
 #include "node/reach/answering.h"
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
+#include "os/os_file.h"
+#include "os/os_net_tunnel.h"
 #include "os/os_poll.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
@@ -25,10 +30,11 @@ enum {
     ASK_AGAIN_MS = 200,     /* while a router may be about to answer */
     ADJACENT_WITHIN_S = 15, /* an idle path is tested every 10 s */
     MEMBERS_MAX = 256,      /* in a larger pool, no router is accepted for all machines at once */
-    STORED_VERSION = 1
+    STORED_VERSION = 2
 };
 
 static const char stored_key[] = "routers";
+static const char power_supplies[] = "/sys/class/power_supply";
 
 struct stored {
     uint64_t version;
@@ -37,7 +43,7 @@ struct stored {
     struct routers_record record;
 };
 
-_Static_assert(sizeof(struct stored) == 408, "it is stored as it is, and has no padding");
+_Static_assert(sizeof(struct stored) == 416, "it is stored as it is, and has no padding");
 
 struct node_routers {
     const struct node_flows *flows;
@@ -136,22 +142,35 @@ static bool note_vm(void *context, const struct node_vm *vm)
     return !view->is_pool_vm;
 }
 
-/* Only the network of the default route counts, because a machine may have others. */
-static bool is_adjacent(const struct node_routers *routers, const struct os_net_lan *lan,
-                        const struct ppn_node_id *id)
+/* Only the network of the default route counts, because a machine may have others. A VPN reaches
+ * the office from anywhere, so it never counts. */
+static bool is_on_lan(const struct node_routers *routers, const struct os_net_lan *lan,
+                      const struct path_candidate *path)
 {
     const struct node_flows *flows = routers->flows;
-    if (!node_member_alive(flows->pool, id))
-        return false;
-
-    const struct path_candidate *path = node_mesh_proven_path(flows->mesh, id);
-    return path != NULL && path->class < PATH_RELAY &&
+    return path->proven && path->class < PATH_RELAY &&
            node_mesh_on_link(flows->mesh, path->endpoint.address) &&
            (!ppn_address_is_ipv4(path->endpoint.address) ||
             ((ppn_read_u32(path->endpoint.address + 12) ^ lan->address) & lan->mask) == 0) &&
            ppn_due(routers->link_changed, path->proven_at) &&
            !ppn_due(ppn_after(path->proven_at, ppn_seconds(ADJACENT_WITHIN_S)),
-                    os_now(flows->pool->loop));
+                    os_now(flows->pool->loop)) &&
+           os_net_reaches_without_tunnel(path->endpoint.address);
+}
+
+/* Every proven path counts, because the one in use may go through a VPN even in the office. */
+static bool is_adjacent(const struct node_routers *routers, const struct os_net_lan *lan,
+                        const struct ppn_node_id *id)
+{
+    const struct path *core = node_mesh_core(routers->flows->mesh, id);
+    if (core == NULL || !node_member_alive(routers->flows->pool, id))
+        return false;
+
+    for (size_t i = 0; i < core->candidate_count; i++) {
+        if (is_on_lan(routers, lan, &core->candidates[i]))
+            return true;
+    }
+    return false;
 }
 
 static void read_members(struct node_routers *routers, const struct os_net_lan *lan)
@@ -160,6 +179,7 @@ static void read_members(struct node_routers *routers, const struct os_net_lan *
     struct routers_view *view = &routers->view;
     struct node_member member;
 
+    view->has_all_members = node_member_by_id(pool, &pool->identity.id, &member);
     for (uint32_t cursor = 0;
          view->member_count <= MEMBERS_MAX && node_member_next(pool, &cursor, &member);) {
         if ((member.rights & PPN_RIGHT_RENTED) != 0 ||
@@ -333,6 +353,23 @@ void node_routers_decide(struct node_routers *routers, bool accept)
     step(routers);
 }
 
+static bool is_not_battery(void *context, const char *name)
+{
+    char supply[PATH_MAX];
+    bool *found = context;
+
+    (void)snprintf(supply, sizeof(supply), "%s/%s", power_supplies, name);
+    *found = host_is_battery(supply);
+    return !*found;
+}
+
+/* Unlike host_power, this does not ask the firmware, so it does not block. */
+static bool has_battery()
+{
+    bool found = false;
+    return os_directory_each(power_supplies, is_not_battery, &found, NULL) == PPN_OK && found;
+}
+
 enum ppn_error node_routers_open(const struct node_flows *flows, node_routers_history_fn *history,
                                  void *context, struct node_routers **out,
                                  struct ppn_failure *failure)
@@ -349,6 +386,7 @@ enum ppn_error node_routers_open(const struct node_flows *flows, node_routers_hi
     routers->context = context;
     routers->probe.boot =
         ppn_hash64((struct ppn_hash_key){}, ppn_slice(host.boot_id, strlen(host.boot_id)));
+    routers->probe.is_stationary = !has_battery();
     lan_guard_open(&routers->guard, flows->pool->loop, flows->pool->options.socket);
     os_closure_init(&routers->apply, apply, routers);
     os_timer_init(&routers->timer, flows->pool->loop, on_tick, routers);

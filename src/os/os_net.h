@@ -45,8 +45,8 @@ struct os_net_networks {
  * that do not fit or cannot be read are left out. */
 void os_net_ipv4_networks(struct os_net_networks *networks);
 
-/* The interface of os_net_lan_route, or else of any default route in the main table (IPv4 first,
- * then IPv6); "": none. */
+/* The interface of os_net_lan_route; or the connected cable or Wi-Fi, if a VPN hides the router; or
+ * else that of any default route in the main table (IPv4 first, then IPv6); "": none. */
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1]);
 /* The interface for packets to the internet. It is the LAN interface, unless a VPN takes all IPv4
  * traffic. */
@@ -65,13 +65,14 @@ struct os_net_routes {
 /* Reads the default route with the lowest metric for each family. Unknown fields are zero and there
  * is no padding, so two results may be compared byte by byte. */
 void os_net_default_routes(struct os_net_routes *routes);
-/* The best IPv4 default route through an Ethernet or Wi-Fi interface, without its source address. A
- * VPN's tunnel does not count, because it says nothing about where this machine is. */
+/* The best IPv4 default route through an Ethernet or Wi-Fi interface, without its source address. If
+ * a VPN client has replaced it, this is the host route to the VPN's server (os/os_net_tunnel.h). */
 struct os_net_route os_net_lan_route(void);
 /* How often the interface's cable or Wi-Fi was connected or disconnected; 0 if it does not exist. */
 uint32_t os_net_carrier_changes(const char *interface);
 
-/* This machine in the IPv4 network of that route. Addresses are numbers; 0: none. */
+/* This machine in the IPv4 network of that route. Addresses are numbers; 0: none. If a VPN hides
+ * the router, only `mac` is set. */
 struct os_net_lan {
     uint32_t address, mask, router;
     uint8_t mac[6];

@@ -116,7 +116,7 @@ static bool is_tunnel(const char *interface)
 struct best_route {
     unsigned metric;
     bool lan_only; /* only routes through an Ethernet or Wi-Fi interface count */
-    bool to_host;  /* routes to one public host through a gateway count, and not default routes */
+    enum { DEFAULT_ROUTES, PUBLIC_HOST_ROUTES, GATEWAY_ROUTES } wanted;
     struct os_net_route route;
 };
 
@@ -135,13 +135,18 @@ static bool read_mac(const char *interface, uint8_t mac[static 6])
     return found;
 }
 
+static bool can_be_lan(const char *interface)
+{
+    return read_mac(interface, (uint8_t[6]){}) && !is_tunnel(interface);
+}
+
 /* Among routes with the same metric the first one wins. The kernel's order is stable while the
  * routes do not change. */
 static bool consider(struct best_route *best, unsigned metric, const char *interface)
 {
     if ((best->route.interface[0] && metric >= best->metric) || strcmp(interface, "lo") == 0)
         return false;
-    if (best->lan_only && (!read_mac(interface, (uint8_t[6]){}) || is_tunnel(interface)))
+    if (best->lan_only && !can_be_lan(interface))
         return false;
     best->route = (struct os_net_route){0};
     if (!ppn_text_copy(best->route.interface, sizeof best->route.interface, interface))
@@ -150,14 +155,16 @@ static bool consider(struct best_route *best, unsigned metric, const char *inter
     return true;
 }
 
-/* The numbers are in network byte order. A route to a private host does not count, because it often
- * uses a second gateway. */
+/* The numbers are in network byte order. A route to a private host does not name the router, because
+ * it often uses a second gateway. */
 static bool is_wanted(const struct best_route *best, unsigned destination, unsigned gateway,
                       unsigned mask)
 {
     uint8_t host[16];
-    if (!best->to_host)
+    if (best->wanted == DEFAULT_ROUTES)
         return destination == 0 && mask == 0;
+    if (best->wanted == GATEWAY_ROUTES)
+        return gateway != 0;
 
     ppn_address_from_ipv4(ntohl(destination), host);
     return mask == UINT32_MAX && gateway != 0 && os_address_is_public(host);
@@ -221,6 +228,13 @@ uint32_t os_net_carrier_changes(const char *interface)
     return number_in(ask_link(interface, answer), IFLA_CARRIER_CHANGES);
 }
 
+bool os_net_has_carrier(const char *interface)
+{
+    uint8_t answer[LINK_ANSWER_MAX];
+    struct ppn_slice carrier = os_net_attribute(ask_link(interface, answer), IFLA_CARRIER);
+    return ppn_slice_equal(carrier, ppn_slice((const uint8_t[]){1}, 1));
+}
+
 void os_net_default_routes(struct os_net_routes *routes)
 {
     struct best_route ipv4 = {0}, ipv6 = {0};
@@ -249,7 +263,7 @@ static struct os_net_route find_lan_route()
     struct os_net_route route = best_route4((struct best_route){.lan_only = true});
 
     if (route.interface[0] == 0 && best_route4((struct best_route){}).interface[0])
-        route = best_route4((struct best_route){.lan_only = true, .to_host = true});
+        route = best_route4((struct best_route){.lan_only = true, .wanted = PUBLIC_HOST_ROUTES});
     return route;
 }
 
@@ -279,9 +293,50 @@ bool os_net_router_is_hidden()
     return any.interface[0] && is_tunnel(any.interface) && find_lan_route().interface[0] == 0;
 }
 
+/* Returns 0 for an address that cannot be the LAN's. Each criterion outweighs all later ones. */
+static unsigned rank_of(const struct os_net_address *own, const char *routed)
+{
+    enum ppn_link link = os_net_link(own->interface);
+    if (!own->up || own->link_local || link == PPN_LINK_UNKNOWN ||
+        !os_net_has_carrier(own->interface))
+        return 0;
+    return (ppn_address_is_ipv4(own->address) ? 8U : 0U) +
+           (strcmp(own->interface, routed) == 0 ? 4U : 0U) + (link == PPN_LINK_CABLE ? 2U : 1U);
+}
+
+bool os_net_guess_lan_address(struct os_net_address *found)
+{
+    struct os_net_addresses addresses;
+    unsigned best = 0;
+    if (os_net_addresses(&addresses, NULL) != PPN_OK)
+        return false;
+
+    struct os_net_route route =
+        best_route4((struct best_route){.lan_only = true, .wanted = GATEWAY_ROUTES});
+    if (route.interface[0] == 0)
+        route = os_net_lan_route6();
+
+    for (uint32_t i = 0; i < addresses.count; i++) {
+        unsigned rank = rank_of(&addresses.list[i], route.interface);
+        if (rank > best) {
+            best = rank;
+            *found = addresses.list[i];
+        }
+    }
+    return best > 0;
+}
+
+static bool guess_hidden_lan(struct os_net_address *found)
+{
+    return os_net_router_is_hidden() && os_net_guess_lan_address(found);
+}
+
 void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {
     struct best_route best = {.route = find_lan_route()};
+    struct os_net_address own;
+    if (best.route.interface[0] == 0 && guess_hidden_lan(&own))
+        memcpy(best.route.interface, own.interface, sizeof own.interface);
     if (best.route.interface[0] == 0)
         (void)each_line("/proc/net/route", route4_line, &best);
     if (best.route.interface[0] == 0)
@@ -294,6 +349,9 @@ struct os_net_lan os_net_lan(void)
     struct best_route best = {.route = find_lan_route()};
     struct os_net_addresses addresses;
     struct os_net_lan lan = {.router = ppn_read_u32(best.route.gateway + 12)};
+    struct os_net_address guess;
+    if (best.route.interface[0] == 0 && guess_hidden_lan(&guess))
+        (void)read_mac(guess.interface, lan.mac);
     if (best.route.interface[0] == 0 || os_net_addresses(&addresses, NULL) != PPN_OK)
         return lan;
     /* The first address in the router's network wins, or else the last one. */
@@ -310,22 +368,40 @@ struct os_net_lan os_net_lan(void)
     return lan;
 }
 
-/* /proc shows only the main table, so this asks the kernel for its route to an internet address. */
-void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+/* /proc shows only the main table, so this asks the kernel for its route to an address. It sets the
+ * route's interface and prefix length, or returns false if there is no route. */
+static bool ask_route(const uint8_t address[static 16], char name[static OS_INTERFACE_NAME_MAX + 1],
+                      uint8_t *bits)
 {
-    uint8_t answer[ROUTE_ANSWER_MAX] = {0};
+    uint8_t answer[ROUTE_ANSWER_MAX] = {};
     struct rtmsg route;
+    bool ipv4 = ppn_address_is_ipv4(address);
     struct os_net_message query = os_net_message(RTM_GETROUTE, sizeof route);
     query.header.nlmsg_flags = NLM_F_REQUEST;
-    query.body.route =
-        (struct rtmsg){.rtm_family = AF_INET, .rtm_dst_len = 32, .rtm_flags = RTM_F_FIB_MATCH};
-    os_net_message_add(&query, RTA_DST, far4 + 12, 4);
+    query.body.route = (struct rtmsg){.rtm_family = ipv4 ? AF_INET : AF_INET6,
+                                      .rtm_dst_len = ipv4 ? 32 : 128,
+                                      .rtm_flags = RTM_F_FIB_MATCH};
+    os_net_message_add(&query, RTA_DST, ipv4 ? address + 12 : address, ipv4 ? 4 : 16);
+
     size_t size = ask(&query, query.header.nlmsg_len, answer, sizeof answer);
     uint32_t index = number_in(attributes_in(answer, size, RTM_NEWROUTE, sizeof route), RTA_OIF);
     memcpy(&route, answer + NLMSG_HDRLEN, sizeof route);
-    if (index == 0 || route.rtm_dst_len > DEFAULT_BITS_MAX || if_indextoname(index, name) == NULL ||
-        strcmp(name, "lo") == 0)
+    *bits = route.rtm_dst_len;
+    return index != 0 && if_indextoname(index, name) != NULL;
+}
+
+void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
+{
+    uint8_t bits;
+    if (!ask_route(far4, name, &bits) || bits > DEFAULT_BITS_MAX || strcmp(name, "lo") == 0)
         os_net_lan_interface(name);
+}
+
+bool os_net_reaches_without_tunnel(const uint8_t address[static 16])
+{
+    char name[OS_INTERFACE_NAME_MAX + 1];
+    uint8_t bits;
+    return ask_route(address, name, &bits) && can_be_lan(name);
 }
 
 static void add_network(struct os_net_networks *networks, const char *interface, uint32_t address,

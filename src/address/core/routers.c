@@ -28,11 +28,20 @@ static void put_first(struct routers_record *record, uint32_t fingerprint, uint3
     record->recorded = 1;
 }
 
+/* A machine loses its address and its link when it shuts down, which says nothing about its place. */
+static void note_link(struct routers_record *record, const struct routers_view *view)
+{
+    if (view->link != 0)
+        record->link = view->link;
+    if (view->network != 0)
+        record->network = view->network;
+}
+
 void routers_accept(struct routers *routers, const struct routers_view *view)
 {
     if (!view->hidden)
         put_first(&routers->record, view->fingerprint, view->network);
-    routers->record.link = view->link;
+    note_link(&routers->record, view);
     if (routers->record.refused == view->fingerprint)
         routers->record.refused = 0;
 }
@@ -52,6 +61,26 @@ void routers_refuse(struct routers *routers, const struct routers_view *view)
     record->link = 0;
 }
 
+/* ---- the place where the services were last offered ---- */
+
+static bool is_same_link(const struct routers_record *record, const struct routers_view *view)
+{
+    return view->link != 0 && view->link == record->link;
+}
+
+static bool is_same_range(const struct routers_record *record, const struct routers_view *view)
+{
+    return view->link != 0 && record->link != 0 && view->network == record->network;
+}
+
+/* The test for a machine that has no router to compare. Many networks have the same address range,
+ * so the range is not enough for a laptop that could find a companion. */
+static bool seems_unmoved(const struct routers_record *record, const struct routers_view *view)
+{
+    return is_same_link(record, view) ||
+           (is_same_range(record, view) && (view->is_stationary || record->companions[0] == 0));
+}
+
 /* ---- the other machines ---- */
 
 static bool is_companion(const struct routers_record *record, const struct routers_member *member)
@@ -63,9 +92,10 @@ static bool is_companion(const struct routers_record *record, const struct route
     return false;
 }
 
-static bool vouches(const struct routers_member *member)
+static bool offers_here(const struct routers_member *member)
 {
-    return member->adjacent && member->state == PPN_ROUTER_KNOWN;
+    return member->adjacent &&
+           (member->state == PPN_ROUTER_KNOWN || member->state == PPN_ROUTER_ASSUMED);
 }
 
 static void note_companions(struct routers_record *record, const struct routers_view *view)
@@ -74,11 +104,10 @@ static void note_companions(struct routers_record *record, const struct routers_
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < view->member_count && count < ROUTERS_COMPANIONS_MAX; i++) {
-        if (vouches(&view->members[i]) || is_companion(record, &view->members[i]))
+        if (offers_here(&view->members[i]) || is_companion(record, &view->members[i]))
             tags[count++] = view->members[i].tag;
     }
-    /* The view has no members while the daemon is starting. */
-    if (count > 0)
+    if (count > 0 || view->has_all_members)
         memcpy(record->companions, tags, sizeof(tags));
 }
 
@@ -114,15 +143,23 @@ static bool are_all_here(const struct routers_record *record, const struct route
     return any;
 }
 
-/* Returns what the other machines show about this network. One that only assumes that it is in the
- * office cannot vouch for a router. */
+/* A machine that only assumes that it is in the office cannot vouch for a router. A hidden router
+ * will never answer, so one companion in the same address range has to be enough. */
+static bool vouches(const struct routers_record *record, const struct routers_view *view,
+                    const struct routers_member *member)
+{
+    if (offers_here(member))
+        return member->state == PPN_ROUTER_KNOWN || !view->answered;
+    return view->hidden && is_same_range(record, view) && member->adjacent &&
+           member->state == PPN_ROUTER_WAITING && is_companion(record, member);
+}
+
+/* Returns what the other machines show about this network. */
 static enum routers_reason evidence(const struct routers_record *record,
                                     const struct routers_view *view)
 {
     for (uint32_t i = 0; i < view->member_count; i++) {
-        const struct routers_member *member = &view->members[i];
-        if (vouches(member) ||
-            (!view->answered && member->adjacent && member->state == PPN_ROUTER_ASSUMED))
+        if (vouches(record, view, &view->members[i]))
             return ROUTERS_ADJACENT;
     }
     return are_all_here(record, view, view->answered ? PPN_ROUTER_UNKNOWN : PPN_ROUTER_WAITING)
@@ -150,11 +187,6 @@ static enum routers_reason pass_time(struct routers *routers, struct ppn_instant
     return routers->agreed_ms >= ROUTERS_AGREE_MS ? reason : ROUTERS_NOT_ADDED;
 }
 
-static bool is_same_link(const struct routers_record *record, const struct routers_view *view)
-{
-    return view->link != 0 && view->link == record->link;
-}
-
 /* A machine joins, and is upgraded, in the office. If its router is hidden then, it may never see
  * one there, so it records the link instead. */
 static void record_first_link(struct routers_record *record, const struct routers_view *view)
@@ -162,14 +194,14 @@ static void record_first_link(struct routers_record *record, const struct router
     if (record->recorded || !view->hidden || view->link == 0)
         return;
 
-    record->link = view->link;
+    note_link(record, view);
     record->recorded = 1;
 }
 
 static bool awaits_first_router(const struct routers_record *record,
                                 const struct routers_view *view)
 {
-    return !record->recorded || (record->known[0].fingerprint == 0 && is_same_link(record, view));
+    return !record->recorded || (record->known[0].fingerprint == 0 && seems_unmoved(record, view));
 }
 
 static enum routers_reason reason_to_add(const struct routers *routers,
@@ -203,7 +235,7 @@ static enum ppn_router_state state_in_silence(const struct routers *routers,
                                               const struct routers_view *view, bool agreed)
 {
     const struct routers_record *record = &routers->record;
-    bool same_link = is_same_link(record, view);
+    bool unmoved = view->hidden ? seems_unmoved(record, view) : is_same_link(record, view);
 
     if (record->refused == view->fingerprint)
         return PPN_ROUTER_WAITING;
@@ -211,7 +243,7 @@ static enum ppn_router_state state_in_silence(const struct routers *routers,
     if (routers->steady_ms >= ROUTERS_SILENT_MS &&
         (knows(record, view->fingerprint) || hosts_router(record, view)))
         return PPN_ROUTER_KNOWN;
-    return !record->recorded || same_link || agreed ? PPN_ROUTER_ASSUMED : PPN_ROUTER_WAITING;
+    return !record->recorded || unmoved || agreed ? PPN_ROUTER_ASSUMED : PPN_ROUTER_WAITING;
 }
 
 enum routers_reason routers_step(struct routers *routers, struct ppn_instant now,
@@ -236,11 +268,11 @@ enum routers_reason routers_step(struct routers *routers, struct ppn_instant now
     else
         routers->state = knows(record, view->fingerprint) ? PPN_ROUTER_KNOWN : PPN_ROUTER_UNKNOWN;
 
-    if (routers->state == PPN_ROUTER_KNOWN)
-        note_companions(record, view);
-    if (routers->state == PPN_ROUTER_UNKNOWN)
+    if (routers->state == PPN_ROUTER_UNKNOWN) {
         record->link = 0;
-    else if (routers->state != PPN_ROUTER_WAITING)
-        record->link = view->link;
+    } else if (routers->state != PPN_ROUTER_WAITING) {
+        note_link(record, view);
+        note_companions(record, view);
+    }
     return added;
 }

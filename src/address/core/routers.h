@@ -22,9 +22,10 @@
  *                                                machines have found each other
  *   the router is a VM of this machine           KNOWN, although a machine never hears its own VMs
  *   the network has never had a router           ASSUMED; KNOWN after an hour
- *   a VPN client hides the router                ASSUMED on the same link; otherwise WAITING
- *   it has hidden it from the start              the same, from the link at that time; the first
- *                                                router on an ASSUMED link is recorded
+ *   a VPN client hides the router                ASSUMED on the same link, or in the same address
+ *                                                range, where a laptop with companions needs one
+ *   it has hidden it from the start              the same, from the network at that time; the
+ *                                                first router that appears there is recorded
  *   a laptop leaves, and returns                 UNKNOWN, and then KNOWN at the first reply
  *   the router is replaced                       UNKNOWN, until all the LAN's machines are adjacent */
 
@@ -60,12 +61,14 @@ struct routers_entry {
 
 /* The part that survives a restart. It has no padding. All zeros: nothing was recorded yet. */
 struct routers_record {
-    uint64_t link; /* the last link on which the services were offered; 0: none */
-    /* Tags of the machines that were adjacent behind a known router; 0 ends the list. */
+    uint64_t link; /* the last link on which the services were offered; 0: it has left */
+    /* Tags of the machines that were adjacent while both offered services; 0 ends the list. */
     uint64_t companions[ROUTERS_COMPANIONS_MAX];
     struct routers_entry known[ROUTERS_MAX]; /* the most recent first; zeros end the list */
     uint32_t refused;  /* only the owner may add the router with this fingerprint */
     uint32_t recorded; /* 1 once the first router, or the link to a hidden one, was recorded */
+    uint32_t network;  /* the LAN of `link` */
+    uint32_t unused;
 };
 
 /* Another machine of the owner, whether or not it is running. */
@@ -85,6 +88,7 @@ struct routers_view {
     uint32_t fingerprint;
     bool answered;
     bool hidden;           /* a VPN client has removed every route that names the router */
+    bool is_stationary;    /* this machine has no battery */
     bool is_public;        /* the network has public addresses, so no other network has the same */
     bool is_pool_vm;       /* the answer came from a VM's LAN interface */
     uint32_t guest_router; /* the fingerprint of a VM here that uses the gateway's address, or 0 */
@@ -93,6 +97,7 @@ struct routers_view {
     uint32_t guest_count;
     const struct routers_member *members;
     uint32_t member_count;
+    bool has_all_members; /* false in the guard, and while the daemon is starting */
 };
 
 /* Set `record`, and zero the rest. */

@@ -35,6 +35,12 @@ static bool has_ipv4(const char *interface)
     return false;
 }
 
+static struct os_net_route without_gateway(struct os_net_route route)
+{
+    memset(route.gateway, 0, sizeof(route.gateway));
+    return route;
+}
+
 /* Only an IPv4 route has its source address, because a machine gets new IPv6 addresses without
  * moving. A route that does not lead to the LAN's usual router has no gateway, and only shows moves. */
 static struct os_net_route read_route()
@@ -48,14 +54,14 @@ static struct os_net_route read_route()
     struct os_net_routes any;
     os_net_default_routes(&any);
     memset(any.ipv6.source, 0, sizeof(any.ipv6.source));
+    bool has_route4 = any.ipv4.interface[0] != '\0';
     route = os_net_lan_route6();
-    bool on_lan = route.interface[0] != '\0';
-    if (!on_lan)
-        route = any.ipv4.interface[0] != '\0' ? any.ipv4 : any.ipv6;
+    if (route.interface[0] == '\0')
+        return without_gateway(has_route4 ? any.ipv4 : any.ipv6);
 
     /* If a VPN hides the IPv4 router, the IPv6 router would not match the stored fingerprint. */
-    if (!on_lan || (any.ipv4.interface[0] != '\0' && has_ipv4(route.interface)))
-        memset(route.gateway, 0, sizeof(route.gateway));
+    if (has_route4 && has_ipv4(route.interface))
+        return without_gateway(route);
     return route;
 }
 

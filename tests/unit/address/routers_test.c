@@ -235,6 +235,97 @@ Test(routers, a_network_without_a_router_is_recorded_too)
     cr_expect_eq(after(60), PPN_ROUTER_UNKNOWN);
 }
 
+static void upgrade_behind_vpn(uint32_t others)
+{
+    view = (struct routers_view){.network = NETWORK, .members = members, .member_count = others};
+    plug_in(HIDDEN);
+    for (uint32_t i = 0; i < others; i++)
+        members[i] = (struct routers_member){i + 1, PPN_ROUTER_ASSUMED, 0, true};
+    cr_assert_eq(after(0), PPN_ROUTER_ASSUMED);
+}
+
+/* The daemon starts before the machine has an address. */
+static void reboot_in(uint32_t network, uint32_t router)
+{
+    restart();
+    plug_in(SILENT);
+    view.network = 0;
+    cr_assert_eq(after(5), PPN_ROUTER_WAITING);
+    view.network = network;
+    hear(router);
+}
+
+Test(routers, a_lone_machine_behind_a_vpn_stays_open_in_its_address_range)
+{
+    upgrade_behind_vpn(0);
+    view.network = 0; /* it gives up its address, and then its link */
+    after(1);
+    view.link = 0;
+    after(1);
+    view.link = 100;
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+
+    reboot_in(BRANCH, HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+}
+
+Test(routers, the_router_may_appear_at_boot_before_the_vpn)
+{
+    upgrade_behind_vpn(0);
+    reboot_in(NETWORK, OFFICE);
+    cr_expect(after(0) == PPN_ROUTER_KNOWN && added == ROUTERS_FIRST);
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+
+    reboot_in(NETWORK, HOTEL);
+    cr_expect_eq(after(0), PPN_ROUTER_UNKNOWN);
+    plug_in(HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING, "it has seen a foreign router in this range");
+}
+
+Test(routers, a_machine_without_a_battery_needs_no_companion_behind_a_vpn)
+{
+    upgrade_behind_vpn(1);
+    view.is_stationary = true;
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+
+    routers_refuse(&routers, &view);
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING);
+}
+
+Test(routers, a_laptop_behind_a_vpn_needs_one_companion_in_its_address_range)
+{
+    upgrade_behind_vpn(2);
+    reboot_in(BRANCH, HIDDEN);
+    meet(0, PPN_ROUTER_WAITING);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING);
+
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
+    meet(0, PPN_ROUTER_WAITING);
+    cr_expect_eq(after(10), PPN_ROUTER_ASSUMED);
+}
+
+Test(routers, a_laptop_is_alone_once_its_companions_have_left_the_pool)
+{
+    upgrade_behind_vpn(1);
+    view.member_count = 0;
+    after(0);
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(60), PPN_ROUTER_WAITING, "the members were not known");
+
+    routers_accept(&routers, &view);
+    view.has_all_members = true;
+    after(0);
+    reboot_in(NETWORK, HIDDEN);
+    cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
+}
+
 Test(routers, an_upgrade_behind_a_vpn_waits_for_the_real_router)
 {
     plug_in(HIDDEN);
@@ -243,11 +334,12 @@ Test(routers, an_upgrade_behind_a_vpn_waits_for_the_real_router)
     cr_expect_eq(after(60), PPN_ROUTER_ASSUMED);
     hear(OFFICE);
     cr_expect(after(0) == PPN_ROUTER_KNOWN && added == ROUTERS_FIRST);
+    view.network = BRANCH;
     plug_in(HIDDEN);
     cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
 }
 
-Test(routers, an_upgrade_behind_a_vpn_trusts_only_its_first_link)
+Test(routers, an_upgrade_behind_a_vpn_trusts_only_its_first_network)
 {
     hear(HIDDEN);
     after(60); /* the cable is not connected yet */
@@ -256,6 +348,7 @@ Test(routers, an_upgrade_behind_a_vpn_trusts_only_its_first_link)
     restart();
     cr_expect_eq(after(60), PPN_ROUTER_ASSUMED);
 
+    view.network = BRANCH;
     plug_in(SILENT);
     cr_expect_eq(after(7200), PPN_ROUTER_WAITING);
     hear(HIDDEN);
@@ -272,6 +365,7 @@ Test(routers, the_first_router_may_appear_on_a_link_that_was_vouched_for)
     members[0] = (struct routers_member){1, PPN_ROUTER_KNOWN, NETWORK, false};
     plug_in(HIDDEN);
     after(0);
+    view.network = BRANCH;
     plug_in(HIDDEN);
     cr_expect_eq(after(60), PPN_ROUTER_WAITING);
     meet(0, PPN_ROUTER_KNOWN);
@@ -287,9 +381,9 @@ Test(routers, the_first_router_may_appear_on_a_link_that_was_vouched_for)
     cr_expect_eq(after(60), PPN_ROUTER_UNKNOWN);
 }
 
-Test(routers, a_hidden_router_is_accepted_for_one_link_only)
+Test(routers, a_laptop_with_a_companion_accepts_a_hidden_router_for_one_link_only)
 {
-    join_office(0);
+    join_office(1);
     plug_in(HIDDEN);
     routers_accept(&routers, &view);
     restart();

@@ -5,9 +5,11 @@
 #include <criterion/criterion.h>
 #include <sched.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 
 #include "address/lan_link.h"
 #include "encryption/keys/router.h"
+#include "os/os_net_tunnel.h"
 #include "os/os_process.h"
 
 static const struct ppn_hash pool = {{1}};
@@ -78,4 +80,63 @@ Test(lan_link, is_found_again_without_a_route_until_the_cable_is_pulled)
 
     run("ip link set w1 down && ip link set w1 up");
     cr_expect_neq(lan_link_read(1, "", link), link);
+}
+
+/* A docked laptop: w0 poses as Wi-Fi and c0 as a cable, in a /sys/class/net of the test's own. */
+static void dock_behind_vpn()
+{
+    connect_ipv6();
+    cr_assert(unshare(CLONE_NEWNS) == 0 && mount("none", "/", "", MS_REC | MS_PRIVATE, NULL) == 0 &&
+              mount("none", "/sys/class/net", "tmpfs", 0, NULL) == 0);
+    run("cd /sys/class/net && mkdir -p w0/wireless c0/device && echo 1 >c0/type &&"
+        "ip -6 route del default && ip address add 192.168.7.2/24 dev w0 &&"
+        "ip link add c0 up type veth peer name c1 && ip link set c1 up &&"
+        "ip address add 192.168.8.2/24 dev c0 && ip route add default via 10.8.0.1");
+}
+
+static bool lan_is(const char *interface)
+{
+    char name[OS_INTERFACE_NAME_MAX + 1];
+    os_net_lan_interface(name);
+    return strcmp(name, interface) == 0;
+}
+
+Test(lan_link, is_the_connected_cable_behind_a_vpn)
+{
+    dock_behind_vpn();
+    uint64_t cable = lan_link_read(1, "c0", 0), wifi = lan_link_read(1, "w0", 0);
+    cr_expect_eq(lan_link_read(1, "", 0), cable);
+    cr_expect(lan_is("c0"));
+    run("ip link set c0 address 02:00:00:00:00:0c");
+    cr_expect_eq(os_net_lan().mac[5], 0x0c);
+
+    run("ip link set c1 down");
+    cr_expect_eq(lan_link_read(1, "c0", cable), wifi);
+    cr_expect(lan_is("w0"));
+
+    run("ip link set w1 down");
+    cr_expect_eq(lan_link_read(1, "", 0), 0, "an address without a carrier is not a link");
+}
+
+Test(lan_link, prefers_the_interface_that_has_a_gateway)
+{
+    dock_behind_vpn();
+    run("ip route add 10.5.0.7 via 192.168.7.1");
+    cr_expect(lan_is("w0"));
+
+    run("ip route del 10.5.0.7 && ip route add default via fe80::1 dev w0");
+    cr_expect(lan_is("w0"));
+}
+
+Test(adjacency, does_not_reach_through_a_tunnel)
+{
+    static const uint8_t lan6[16] = {0xfd, [15] = 3}, vpn6[16] = {0xfd, 8, [15] = 3};
+    static const uint8_t vpn4[16] = {[10] = 0xff, 0xff, 10, 8, 0, 3};
+    connect_ipv6();
+    run("ip address add 192.168.7.2/24 dev w0 && ip address add fd08::2/64 dev vpn nodad");
+    cr_expect(os_net_reaches_without_tunnel(gateway4) && os_net_reaches_without_tunnel(lan6));
+    cr_expect_not(os_net_reaches_without_tunnel(vpn4) || os_net_reaches_without_tunnel(vpn6));
+
+    run("ip route add 192.168.7.0/25 dev vpn");
+    cr_expect_not(os_net_reaches_without_tunnel(gateway4), "the VPN leads to the same range");
 }
