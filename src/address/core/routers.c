@@ -74,9 +74,12 @@ static bool is_same_range(const struct routers_record *record, const struct rout
 }
 
 /* The test for a machine that has no router to compare. Many networks have the same address range,
- * so the range is not enough for a laptop that could find a companion. */
+ * so the range is not enough for a laptop that could find a companion. Another range ends the trust
+ * in a link, because a machine may keep its old lease for a moment after it has moved. */
 static bool seems_unmoved(const struct routers_record *record, const struct routers_view *view)
 {
+    if (view->network != 0 && record->network != 0 && view->network != record->network)
+        return false;
     return is_same_link(record, view) ||
            (is_same_range(record, view) && (view->is_stationary || record->companions[0] == 0));
 }

@@ -272,6 +272,17 @@ Test(routers, a_lone_machine_behind_a_vpn_stays_open_in_its_address_range)
     cr_expect_eq(after(0), PPN_ROUTER_ASSUMED);
 }
 
+Test(routers, an_old_lease_does_not_make_a_foreign_link_trusted)
+{
+    upgrade_behind_vpn(0);
+    plug_in(HIDDEN);
+    after(1);
+    view.network = BRANCH;
+    cr_expect_eq(after(0), PPN_ROUTER_WAITING);
+    hear(HOTEL);
+    cr_expect_eq(after(0), PPN_ROUTER_UNKNOWN);
+}
+
 Test(routers, the_router_may_appear_at_boot_before_the_vpn)
 {
     upgrade_behind_vpn(0);
