@@ -164,6 +164,9 @@ class Game(Checks):
     def check_failure(self, node, command, code, said, was_planned):
         """Nothing has interrupted this command, so it needs another reason to fail."""
         failure = f"ppn {command.line} ends with {code}:\n{said}"
+        # The repair of a replica keeps its bad sector in a recovery point, and a plan reads no data.
+        if self.decayed and re.search(r"of the snapshot recovery-\S+ cannot be read", said):
+            return
         if was_planned and self.lab.machines.are_all_there() and until(self.lab.is_idle) is None \
                 and self.is_planned(node, command):
             raise Failure(f"its plan was accepted, and still is, but {failure}")

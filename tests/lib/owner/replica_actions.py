@@ -135,6 +135,9 @@ def old_disk(draw):
                 and not entry["reason"].startswith(("a recovery point", "a snapshot"))]
     name, vm = draw.vm(entries, None)
     entry = max(entries(vm), key=lambda one: one["id"])
+    # A restored machine leaves an old disk too, and the model does not know which one it is.
+    if draw.game.profile.accident == "restored" and sum(one["node"] == entry["node"] for one in entries(vm)) > 1:
+        raise Needs
     return name, entry, draw.game.old_disks[vm.id][entry["node"]]
 
 
@@ -177,6 +180,12 @@ def rest(game, resting):
     game.lab.guests.resting = resting
 
 
+def has_all_snapshots(game, name):
+    """While a snapshot arrives, the replica's tables may point to its data, which no scrub of a replica reads."""
+    snapshots = game.lab.get("n1", f"vms/{name}/snapshots")["snapshots"]
+    need(all(one["copied"] for one in snapshots), f"the replica of {name} lacks a snapshot")
+
+
 def repairs(draw, function, replica=False):
     """Data decays, and a scrub must restore it. A write or a crash meanwhile would hide the decay."""
     name, vm = draw.protected_vm()
@@ -185,6 +194,7 @@ def repairs(draw, function, replica=False):
         rest(game, True)
         game.settle()
         game.lab.must("n1", f"protect {name}")
+        until(lambda: has_all_snapshots(game, name))
         game.scrubs_clean(name)
         game.decayed.add(vm.id)
         disk = disk_file(game.lab, name, replica)
