@@ -15,11 +15,8 @@ if(PPN_TESTS)
     add_library(no_certificates OBJECT tests/unit/no_certificates.c)
 endif()
 
-foreach(folder base input wire gossip admission placement fleet ownership wg vm transfer image host store os api web
-        node encryption devices address wake replica scrub move clone failover change backup upgrade usb files monitor https zone shared app selftest problem report daemon cli)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
-        add_subdirectory(src/${folder})
-    endif()
+foreach(folder lib gossip placement pool wg vm api node web services daemon cli)
+    add_subdirectory(src/${folder})
 endforeach()
 
 add_subdirectory(dist)

@@ -95,11 +95,23 @@ function(ppn_core name)
     set_property(GLOBAL APPEND PROPERTY PPN_CORES ppn_${name})
 endfunction()
 
-# ppn_subject(NAME LINK ...) makes ppn_NAME of a subject's folder, and ppn_NAME_core of its folder core, if it has one.
+# Adds each subfolder that has a CMakeLists.txt.
+function(ppn_add_subfolders)
+    file(GLOB lists CONFIGURE_DEPENDS */CMakeLists.txt)
+    foreach(list ${lists})
+        cmake_path(GET list PARENT_PATH folder)
+        add_subdirectory(${folder})
+    endforeach()
+endfunction()
+
+# ppn_subject(NAME [FOLDERS ...] LINK ...) makes ppn_NAME of a subject's folder and the named subfolders, and
+# ppn_NAME_core of its folder core, if it has one.
 function(ppn_subject name)
+    cmake_parse_arguments(ARG "" "" "FOLDERS;LINK" ${ARGN})
+    list(TRANSFORM ARG_FOLDERS APPEND /*.c)
     file(GLOB core CONFIGURE_DEPENDS core/*.c)
-    file(GLOB shell CONFIGURE_DEPENDS *.c)
-    ppn_library(${name} SOURCES ${shell} ${ARGN})
+    file(GLOB shell CONFIGURE_DEPENDS *.c ${ARG_FOLDERS})
+    ppn_library(${name} SOURCES ${shell} LINK ${ARG_LINK})
     if(core)
         ppn_core(${name}_core SOURCES ${core} LINK ppn_wire)
         target_link_libraries(ppn_${name} PUBLIC ppn_${name}_core)

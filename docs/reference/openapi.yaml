@@ -322,7 +322,7 @@ paths:
     get:
       operationId: host_upgrade
       x-from: members
-      summary: Reports this machine's upgrade state to other members (see src/upgrade/core/upgrade.h)
+      summary: Reports this machine's upgrade state to other members (see src/services/upgrade/core/upgrade.h)
       parameters:
         - { name: wake, in: query, schema: { type: string }, description: "Indicates that the caller has work to do, so this node should also query the other members" }
       responses:
@@ -559,7 +559,20 @@ paths:
                     items:
                       allOf:
                         - { $ref: '#/components/schemas/Figures' }
-                        - { type: object, required: [node, state], properties: { node: { type: string }, state: { type: string } } }
+                        - type: object
+                          description: The boolean fields say what slows the VM down. They are absent unless it runs and its machine reports what they need
+                          required: [node, state]
+                          properties:
+                            node: { type: string }
+                            state: { type: string }
+                            cpu_wait_percent: { type: number, description: "The share of the time that its CPUs were ready to run but had to wait, from 0 to 100" }
+                            disk_wait_ms: { type: number, description: "The mean time that a read, write or flush took. Absent if none was completed" }
+                            disk_operations_per_s: { type: integer, description: "Reads and writes, as `iops_limit` counts them" }
+                            waits_for_cpu: { type: boolean, description: Other work on its machine keeps it waiting }
+                            at_cpu_limit: { type: boolean, description: It uses all of its own CPUs }
+                            waits_for_disk: { type: boolean, description: "Within the last minute, it has waited for a slow or hanging disk. Otherwise absent if no request was completed" }
+                            at_io_limit: { type: boolean, description: It waits because it has reached `io_limit_bytes_per_s` or `iops_limit` }
+                            shrunk: { type: boolean, description: It has only its `memory_share_bytes` }
         default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/figures:
     parameters:
@@ -1022,7 +1035,7 @@ paths:
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
-                        warnings: { type: array, items: { type: object, required: [code, text], properties: { code: { type: string }, text: { type: string }, cause_code: { type: string }, next: { $ref: '#/components/schemas/Step' }, other: { $ref: '#/components/schemas/Step' } } }, description: "The codes are address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan, outbound-inactive, unmet-label or replay-failed" }
+                        warnings: { type: array, items: { type: object, required: [code, text], properties: { code: { type: string }, text: { type: string }, cause_code: { type: string }, next: { $ref: '#/components/schemas/Step' }, other: { $ref: '#/components/schemas/Step' } } }, description: "The codes are address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan, outbound-inactive, unmet-label, newer-copy or replay-failed" }
                         lost: { type: array, items: { type: string }, description: A human-readable list of the settings that are missing from the replica }
                         node: { type: string, description: The replica's machine }
                         encrypted: { type: boolean }
@@ -1158,7 +1171,6 @@ paths:
       description: |
         Replaces the whole list, and takes effect immediately. A VM on that machine whose VLAN is removed keeps running
         with its LAN interface disconnected, which raises the problem `vlan-missing`. Refused for a rented machine.
-        Requires the `vlan` feature.
       requestBody:
         content:
           application/json:
@@ -1322,7 +1334,7 @@ paths:
       summary: Shuts the VM down if it is running, and moves it and its disk to the trash
       responses:
         "200":
-          description: The VM has been removed, or is still `stopping` after 15 s and will be removed once it is off. A node without the `graceful-remove` feature powers the VM off immediately
+          description: The VM has been removed, or is still `stopping` after 15 s and will be removed once it is off
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Done' }
@@ -1381,7 +1393,7 @@ paths:
     post:
       operationId: vm_kill
       x-from: members
-      summary: Powers the VM off immediately
+      summary: Powers the VM off immediately, and answers once it is off
       responses:
         "200":
           description: The VM
@@ -1411,7 +1423,7 @@ paths:
       operationId: vm_thaw
       x-from: members
       summary: Resumes a frozen VM without its voters
-      description: The caller must be certain that the VM has not been started elsewhere. Flushes that are waiting for a voter are also released, in which case `copy_warning` describes the risk. Fails with `conflict` if the VM is not waiting for its voters. The VM's node must support the `leases` feature.
+      description: The caller must be certain that the VM has not been started elsewhere. Flushes that are waiting for a voter are also released, in which case `copy_warning` describes the risk. Fails with `conflict` if the VM is not waiting for its voters.
       responses:
         "200":
           description: The VM
@@ -1426,7 +1438,7 @@ paths:
       operationId: vm_change
       x-from: members
       summary: Resizes or renames a VM, or changes its group or its rules
-      description: The change is atomic, and the request is safe to repeat. The VM's node must support the `vm-changes` feature.
+      description: The change is atomic, and the request is safe to repeat.
       requestBody:
         required: true
         content:
@@ -1458,10 +1470,10 @@ paths:
                 isolation_min: { $ref: '#/components/schemas/Isolation' }
                 cpu_type: { $ref: '#/components/schemas/CpuType' }
                 cpu_profile: { $ref: '#/components/schemas/CpuProfile' }
-                app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+                app: { type: string, description: "The recipe name, if the VM is an app" }
                 app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
                 tags: { $ref: '#/components/schemas/Tags' }
-                update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+                update: { type: string, enum: ["off", nightly], description: When the guest is updated }
                 copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
                 copy_on: { type: string, description: "The only node that may store the replica, or empty for any node" }
                 copy_every_s: { type: integer, description: "The interval between replica updates. If 0, it depends on the power source and connection speed" }
@@ -1470,11 +1482,11 @@ paths:
                 no_backup: { type: boolean, description: Exclude the VM from the pool's backup schedule }
                 iso: { type: string, description: 'The ISO for the first CD drive, or "" to eject. The request waits until the VM''s node has the file' }
                 iso2: { type: string, description: "The same as `iso`, for the second drive" }
-                rescue: { type: boolean, description: "Boot from the first CD, from the next start until it is ejected. Inserting a bootable ISO implies it, unless the VM has `from_iso` or `windows`. Requires the `rescue` feature" }
-                virtio: { type: string, enum: ["off", prepare, "on"], description: "The stage of a Windows VM's switch to virtio, from its next start. `on` is refused unless the stage is `prepare` and `saw_virtio` is true. This field and the next two require the `windows-devices` feature" }
+                rescue: { type: boolean, description: "Boot from the first CD, from the next start until it is ejected. Inserting a bootable ISO implies it, unless the VM has `from_iso` or `windows`" }
+                virtio: { type: string, enum: ["off", prepare, "on"], description: "The stage of a Windows VM's switch to virtio, from its next start. `on` is refused unless the stage is `prepare` and `saw_virtio` is true" }
                 vmgenid: { type: boolean, description: Give a Windows VM a VM generation ID from its next start }
                 ssd: { type: boolean, description: Report a Windows VM's SATA disks as solid state from its next start }
-                lan: { type: boolean, description: Add or remove the LAN interface at the next start. Requires the `lan-changes` feature }
+                lan: { type: boolean, description: Add or remove the LAN interface at the next start }
                 mac: { type: string, description: 'The MAC address of the LAN interface, which implies `lan`, or "" for an automatic one. The request fails with `conflict` if the address is in use' }
                 vlan: { $ref: '#/components/schemas/Vlan' }
                 vlan_tags: { $ref: '#/components/schemas/VlanTags' }
@@ -1497,7 +1509,6 @@ paths:
       description: >-
         Does not change or reserve anything, and fails in the same way as the real requests. It does not check a device's
         permission or passkey, or measure the connection for `sync`.
-        If this node or the VM's node runs 0.5.0 or older, the route is not found.
       requestBody:
         content:
           application/json:
@@ -1525,8 +1536,7 @@ paths:
       x-from: members
       summary: Replicates a VM to a second machine, or changes its replication settings
       description: >-
-        If `copy` is omitted, a VM without a replica gets one, unless the request only turns `sync` off. The VM's node
-        must support the `copies` feature, and also the `sync` feature for synchronous replication. If you set `sync`
+        If `copy` is omitted, a VM without a replica gets one, unless the request only turns `sync` off. If you set `sync`
         and a complete replica exists, PPN first measures the connection to the replica's machine. If the two machines
         are unsuitable, the request is refused with a `cause_code` that takes the same values as `sync_cause`. Without a
         complete replica, or when `sync` is set through another route, `sync_state` reports the outcome later.
@@ -1880,7 +1890,7 @@ paths:
       operationId: vm_start_anyway
       x-from: members
       summary: Starts a task that repairs a corrupt disk as far as possible, and starts the VM
-      description: Data that the damaged metadata described may be discarded. A running guest is shut down first. If the disk is not marked as corrupt, the task only starts the VM. The VM's node must support the `scrub` feature.
+      description: Data that the damaged metadata described may be discarded. A running guest is shut down first. If the disk is not marked as corrupt, the task only starts the VM.
       requestBody:
         content:
           application/json:
@@ -1909,7 +1919,7 @@ paths:
       operationId: vm_update
       x-from: members
       summary: Starts a task that updates the guest while its ports are closed, and reverts the update on failure
-      description: The task fails if the update was reverted. The result contains "changed", which is false if there were no new packages. The VM's node must support the `apps` feature.
+      description: The task fails if the update was reverted. The result contains "changed", which is false if there were no new packages.
       requestBody:
         content:
           application/json:
@@ -1924,7 +1934,7 @@ paths:
       operationId: vm_password
       x-from: members
       summary: Sets the password of the VM's user in the running guest
-      description: The VM's node logs in over SSH, which can take up to 50 s, and stores nothing. Not supported by nodes running 0.3.0.
+      description: The VM's node logs in over SSH, which can take up to 50 s, and stores nothing.
       requestBody:
         required: true
         content:
@@ -1958,7 +1968,7 @@ paths:
       operationId: vm_logins
       x-from: members
       summary: Lists the logins of a running app
-      description: The VM's node queries the guest over SSH, which can take up to 120 s, and stores nothing. Requires the `apps` feature.
+      description: The VM's node queries the guest over SSH, which can take up to 120 s, and stores nothing.
       parameters:
         - { name: person, in: query, schema: { type: string }, description: Return only the logins of the person with this ID. Required for requests from that person's device }
       responses:
@@ -1990,7 +2000,7 @@ paths:
       operationId: vm_app
       x-from: members
       summary: Returns the status that a running app reports
-      description: The guest is queried in the same way as for vm_logins. Fails with `busy` while the app is being set up. Requires the `app-actions` feature. See recipes.md for the keys of each item.
+      description: The guest is queried in the same way as for vm_logins. Fails with `busy` while the app is being set up. See recipes.md for the keys of each item.
       parameters:
         - { name: person, in: query, schema: { type: string }, description: "Return only the entries, permissions and actions of the person with this ID. Required for requests from that person's device" }
       responses:
@@ -2020,7 +2030,7 @@ paths:
       operationId: vm_app_read
       x-from: members
       summary: Runs one of the app's actions that only read
-      description: The action must be `folder-files`, `version-list`, `version-files` or `rollback-preview`, and receives the parameters as its fields. Unlike a POST, this does not need a new passkey approval for each request. Fails with `unsupported` if the VM's machine runs 0.5.0 or earlier.
+      description: The action must be `folder-files`, `version-list`, `version-files` or `rollback-preview`, and receives the parameters as its fields. Unlike a POST, this does not need a new passkey approval for each request.
       parameters:
         - { name: path, in: query, required: true, schema: { type: string }, description: "`FOLDER/PATH`, which is split into the fields `name` and `path`" }
         - { name: version, in: query, schema: { type: string } }
@@ -2038,7 +2048,7 @@ paths:
       operationId: vm_app_action
       x-from: members
       summary: Runs one of the app's actions
-      description: Fails with `busy` while the app is being set up or updated. An action that times out may still have completed. Requires the `app-actions` feature.
+      description: Fails with `busy` while the app is being set up or updated. An action that times out may still have completed.
       parameters:
         - { name: person, in: query, schema: { type: string }, description: "Run the action as this person, provided that the app's status offers it to them. Required for requests from that person's device" }
       requestBody:
@@ -2059,7 +2069,7 @@ paths:
       operationId: vm_put_back
       x-from: members
       summary: Starts a task that restores a file or folder into an app's data, without overwriting newer files
-      description: The result contains `restored`, `unchanged`, `renamed`, `failed`, `recycled` (damaged files that were replaced, and are now in the recycle bin) and `message`, even if the task fails because some files could not be restored. Requires the `operate` permission and the `app-actions` feature.
+      description: The result contains `restored`, `unchanged`, `renamed`, `failed`, `recycled` (damaged files that were replaced, and are now in the recycle bin) and `message`, even if the task fails because some files could not be restored. Requires the `operate` permission.
       requestBody:
         required: true
         content:
@@ -2073,7 +2083,7 @@ paths:
                 backup: { type: string, description: The backup's full ID }
                 place: { type: string }
                 snapshot: { type: string, description: The name of a snapshot to use instead of a backup }
-                stage: { type: string, description: "A label of up to 63 characters from a-z, 0-9, '-' and '_'. The app then only sets the files aside for a later action, such as a rollback, and the result counts them as `staged`. A machine that runs 0.4.0 rejects this field" }
+                stage: { type: string, description: "A label of up to 63 characters from a-z, 0-9, '-' and '_'. The app then only sets the files aside for a later action, such as a rollback, and the result counts them as `staged`" }
                 skip: { type: integer, description: The maximum number of unreadable entries to skip }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -2481,7 +2491,7 @@ paths:
                   schema: { type: integer, enum: [1] }
                   node: { type: string, description: This node }
                   places: { type: array, items: { $ref: '#/components/schemas/BackupDestination' } }
-                  views: { type: array, description: "The open views, which are earlier states of buckets. Older nodes omit this", items: { $ref: '#/components/schemas/BackupDestination' } }
+                  views: { type: array, description: "The open views, which are earlier states of buckets", items: { $ref: '#/components/schemas/BackupDestination' } }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: backup_place_add
@@ -2533,7 +2543,7 @@ paths:
     get:
       operationId: usb_devices
       x-from: members
-      summary: Lists a machine's USB devices. Requires the `usb-devices` feature
+      summary: Lists a machine's USB devices
       parameters:
         - { name: node, in: query, schema: { type: string }, description: Defaults to this node }
       responses:
@@ -2568,7 +2578,7 @@ paths:
       operationId: attach
       x-from: members
       summary: Attaches a USB device on the VM's machine to the VM
-      description: The request waits up to 15 s for QEMU, and `usb_devices` shows whether the guest has the device. The request is safe to repeat. The VM's node must support the `usb-devices` feature.
+      description: The request waits up to 15 s for QEMU, and `usb_devices` shows whether the guest has the device. The request is safe to repeat.
       requestBody:
         required: true
         content:
@@ -2594,7 +2604,6 @@ paths:
       operationId: detach
       x-from: members
       summary: Detaches a USB device from a VM
-      description: The VM's node must support the `usb-devices` feature.
       requestBody:
         required: true
         content:
@@ -2678,7 +2687,7 @@ paths:
     post:
       operationId: backup_verify
       x-from: members
-      summary: Starts a task that reads back a destination and repairs it. Requires the `backup-verification` feature
+      summary: Starts a task that reads back a destination and repairs it
       description: The task fails with `corrupt` if a backup has lost data. Its result contains "place" and "verification".
       requestBody:
         content:
@@ -2884,7 +2893,6 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: { description: Each further field names a file that the round offers }
                 required: [schema]
                 properties:
                   schema: { type: integer, enum: [1] }
@@ -2892,6 +2900,7 @@ paths:
                   point: { type: string }
                   manifest: { type: object, additionalProperties: true }
                   stream: { type: boolean }
+                  pack: { type: boolean }
                   accepted: { type: string, description: The damage that was accepted }
         default: { $ref: '#/components/responses/Failure' }
   /v1/backup-errands:
@@ -2907,7 +2916,7 @@ paths:
               required: [errand, verb, place]
               properties:
                 errand: { type: string, format: uuid }
-                verb: { type: string, enum: [list, describe, fetch, dump, serve, check, end] }
+                verb: { type: string, enum: [list, describe, dump, serve, check, end] }
                 resumable: { type: boolean }
                 overlay: { type: boolean }
                 skip_pieces: { type: integer }
@@ -2928,7 +2937,6 @@ paths:
                   total_bytes: { type: integer }
                   queued: { type: boolean }
                   answer: { type: object, additionalProperties: true, description: "The result, which depends on the verb" }
-                  files: { type: object, additionalProperties: true, description: Each key names a file that is offered }
         default: { $ref: '#/components/responses/Failure' }
   /v1/pool-restores/preview:
     post:
@@ -3074,8 +3082,8 @@ paths:
                             note: { type: string }
                             note_advice: { $ref: '#/components/schemas/Advice' }
                       spare_places: { type: array, items: { type: string }, description: Folders alongside `place` that receive backups while it is unavailable. They keep all their backups }
+                      runner_outdated: { type: boolean, deprecated: true, description: "Always false. The problem `version-too-old` reports a machine that is too old" }
                       present_place: { type: string, description: Whichever of these destinations was available most recently }
-                      runner_outdated: { type: boolean, description: "The runner is on version 0.3, which deletes backups before they are 48 hours old" }
                       waiting:
                         type: object
                         nullable: true
@@ -3309,7 +3317,7 @@ paths:
       operationId: vm_login
       x-from: members
       summary: Issues an SSH certificate that lets the owner of a key log in to the VM
-      description: Fails with `conflict` for VMs created by 0.1.0, which do not accept these certificates.
+      description: Fails with `conflict` for a VM that was converted from the format of 0.1.0, because it does not accept these certificates.
       requestBody:
         required: true
         content:
@@ -3329,7 +3337,7 @@ paths:
                   user: { type: string }
                   host_key: { type: string }
                   certificate: { type: string }
-                  no_cloud_init: { type: boolean, description: "The guest ignored its cloud-init seed, so it does not accept the certificate. Absent if the VM's node runs 0.2.0" }
+                  no_cloud_init: { type: boolean, description: "The guest ignored its cloud-init seed, so it does not accept the certificate." }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/ssh:
     parameters:
@@ -3398,7 +3406,7 @@ paths:
       operationId: port_preview
       x-from: local
       summary: Checks whether a port or domain could be published
-      description: Does not change or reserve anything. The VM does not have to exist yet. A node that runs 0.5.0 or older does not have this route.
+      description: Does not change or reserve anything. The VM does not have to exist yet.
       requestBody:
         required: true
         content:
@@ -3558,7 +3566,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, relay: { type: boolean, default: false, description: Grant the `relay` permission in addition to the others }, replaces: { type: string, description: "The name or fingerprint of the machine's previous identity, or of the machine that it replaces. It inherits that machine's VMs. If that machine is offline, it is also revoked, so first check `only_there` of /v1/what-if/{who}" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { relay: { type: boolean, default: false, description: Grant the `relay` permission in addition to the others }, replaces: { type: string, description: "The name or fingerprint of the machine's previous identity, or of the machine that it replaces. It inherits that machine's VMs. If that machine is offline, it is also revoked, so first check `only_there` of /v1/what-if/{who}" }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: Admitted
@@ -3603,7 +3611,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: { type: object, properties: { role: { type: string, enum: [node, relay], deprecated: true, description: The `relay` role adds the `relay` permission }, own: { type: boolean, default: false, description: "The machines are your own, wherever they are. Without this or `rented` in `rights`, a machine outside the office waits for approval" }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
+            schema: { type: object, properties: { own: { type: boolean, default: false, description: "The machines are your own, wherever they are. Without this or `rented` in `rights`, a machine outside the office waits for approval" }, uses: { type: integer, minimum: 1, maximum: 1024, default: 1 }, ttl_seconds: { type: integer, minimum: 1, maximum: 2592000, default: 3600 }, rights: { $ref: '#/components/schemas/Rights' }, lease_seconds: { type: integer, minimum: 1, maximum: 315360000, description: "How long the membership lasts unless `ppn seal` renews it. If omitted, it never expires" }, labels: { $ref: '#/components/schemas/Labels' } } }
       responses:
         "200":
           description: The token, shown once
@@ -4076,6 +4084,7 @@ paths:
       operationId: device_block
       x-from: local
       summary: Permanently blocks a lost device. No admin key is required
+      description: If the device's machine is too old for the pool, the block is saved, but the answer is an error because that machine may ignore it.
       responses:
         "200":
           description: The block has been saved to this node's disk, and will propagate to the other nodes
@@ -4562,7 +4571,6 @@ paths:
           schema: { type: boolean }
           description: |
             With `all`, send replica-times instead of vm-updated when only a VM's `copy_unix_ms` has changed.
-            Nodes before 0.6.0 refuse this parameter.
       responses:
         "200":
           description: One event per line
@@ -4683,7 +4691,7 @@ components:
               time: { type: array, items: { type: integer }, description: "The start of each minute, in seconds since 1970" }
               columns:
                 type: object
-                description: The fields of Figures from `cpu_percent` onwards. Machines also have `temperature_celsius` and `battery_percent`
+                description: The fields of Figures from `cpu_percent` onwards. Machines also have `temperature_celsius` and `battery_percent`, and VMs `cpu_wait_percent` and `disk_wait_ms`
                 additionalProperties: { type: array, items: { type: number, nullable: true }, description: A null value marks a gap in the data }
     Task:
       description: The task, after it has been saved to its node's disk
@@ -5100,8 +5108,8 @@ components:
         name: { type: string }
         status:
           type: string
-          enum: [ok, waiting, silent, old, hidden]
-          description: "The machine's reporting status: `waiting` (no response yet), `silent` (these are the last known values), `old` (it needs an upgrade) or `hidden` (this node does not have `operate`)"
+          enum: [ok, waiting, silent, hidden]
+          description: "The machine's reporting status: `waiting` (no response yet), `silent` (these are the last known values) or `hidden` (this node does not have `operate`)"
         age_ms: { type: integer }
         window_ms: { type: integer }
         cpus: { type: integer }
@@ -5353,10 +5361,10 @@ components:
         isolation_min: { anyOf: [{ $ref: '#/components/schemas/Isolation' }, { type: string, enum: [sealed], description: The same as `sealed` }] }
         cpu_type: { $ref: '#/components/schemas/CpuType' }
         cpu_profile: { $ref: '#/components/schemas/CpuProfile' }
-        app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+        app: { type: string, description: "The recipe name, if the VM is an app" }
         app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
         tags: { $ref: '#/components/schemas/Tags' }
-        update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+        update: { type: string, enum: ["off", nightly], description: When the guest is updated }
         network: { type: boolean, description: "If false, the VM has no network interface. Defaults to true" }
         restart: { type: string, enum: [always, never], description: "Whether to restart the VM after a crash or a power cut. Defaults to `always`" }
         copy: { type: string, enum: ["off", own, any], description: "Where a replica may be stored: nowhere (`off`), on the owner's machines (`own`), or on rented machines too (`any`)" }
@@ -5369,7 +5377,7 @@ components:
         iso2: { type: string, description: A second CD }
         windows: { type: boolean, description: "Use a SATA disk, e1000e network interfaces, CD drives, local time and, with UEFI, firmware that supports Secure Boot. The defaults become 4 GiB of memory, 2 CPUs, a TPM and, with `iso`, a 64 GiB disk" }
         virtio: { type: string, enum: ["off", prepare, "on"], description: "Only with `windows`. `prepare` adds an empty virtio disk, and `on` uses virtio disks and network interfaces" }
-        vmgenid: { type: boolean, description: "Only with `windows`. Add a VM generation ID. The default is true if all members have the `windows-devices` feature" }
+        vmgenid: { type: boolean, description: "Only with `windows`. Add a VM generation ID. The default is true" }
         ssd: { type: boolean, description: "Only with `windows`. Report SATA disks as solid state. The default is as for `vmgenid`" }
         lan: { type: boolean, description: Add a second network interface on the node's LAN }
         mac: { type: string, description: "The MAC address of that interface, which implies `lan`. The request fails with `conflict` if the address is in use" }
@@ -5382,16 +5390,16 @@ components:
       items: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9_.=-]{0,62}$" }
       description: >-
         Tags for selecting VMs. They are stored in lower case, sorted and without duplicates, and are limited to 255 characters
-        in total, including a separator between them. A change replaces the whole list. Requires the `tags` feature
+        in total, including a separator between them. A change replaces the whole list
     CpuType:
       type: string
       enum: [default, host, Nehalem, Westmere, SandyBridge, IvyBridge, Haswell, Broadwell]
       description: The CPU type, which takes effect the next time the VM starts. For a new VM, `default` is replaced by the newest type that all the owner's Intel machines support. If the value remains `default`, it behaves like `host`
-    Priority: { type: integer, minimum: 0, maximum: 100, description: "After a power cut or a failover, VMs with a higher priority start first and get the available memory. The default is 0. Requires the `priority` feature" }
-    IoLimit: { type: integer, minimum: 0, description: "The most bytes per second that the guest may read and write on all its disks together: at least 1 MiB, or 0 for no limit. Requires the `io-limits` feature" }
-    IopsLimit: { type: integer, minimum: 0, maximum: 10000000, description: "The most read and write operations per second on all its disks together: at least 10, or 0 for no limit. Requires the `io-limits` feature" }
-    MinMemory: { type: integer, minimum: 0, description: "The size to which PPN may shrink the guest's memory while a machine is down: from 16 MiB to `memory_bytes`, or 0 to never shrink it. Requires the `min-memory` feature" }
-    Outbound: { type: array, maxItems: 16, items: { type: string }, description: "The IPv4 addresses that the VM can reach through its machine's LAN, each as `ADDRESS[/BITS][:PORT]`. A change replaces the whole list. A new rule fails with `invalid` if all its addresses belong to the pool. Answers are sorted, and omit `/32`. Implies `private`, and cannot be combined with `lan`. Requires the `firewall` feature" }
+    Priority: { type: integer, minimum: 0, maximum: 100, description: "After a power cut or a failover, VMs with a higher priority start first and get the available memory. The default is 0" }
+    IoLimit: { type: integer, minimum: 0, description: "The most bytes per second that the guest may read and write on all its disks together: at least 1 MiB, or 0 for no limit" }
+    IopsLimit: { type: integer, minimum: 0, maximum: 10000000, description: "The most read and write operations per second on all its disks together: at least 10, or 0 for no limit" }
+    MinMemory: { type: integer, minimum: 0, description: "The size to which PPN may shrink the guest's memory while a machine is down: from 16 MiB to `memory_bytes`, or 0 to never shrink it" }
+    Outbound: { type: array, maxItems: 16, items: { type: string }, description: "The IPv4 addresses that the VM can reach through its machine's LAN, each as `ADDRESS[/BITS][:PORT]`. A change replaces the whole list. A new rule fails with `invalid` if all its addresses belong to the pool. Answers are sorted, and omit `/32`. Implies `private`, and cannot be combined with `lan`" }
     Extent: { type: string, enum: [none, some, all], description: "How much of a network the VM can reach. `some` means only what its rules list. Addresses that no rule opens are not counted" }
     Reach:
       type: object
@@ -5429,15 +5437,15 @@ components:
         rented: { type: boolean, description: Its machine is rented }
         devices: { type: boolean, description: The devices that belong to no person can reach it }
         people: { type: array, items: { type: string }, description: The names of the people whose devices can reach it }
-    NoInternet: { type: boolean, description: "The VM cannot reach the internet or resolve its names, apart from what `outbound` lists. Implies `private`, and cannot be combined with `lan`. Requires the `firewall` feature" }
+    NoInternet: { type: boolean, description: "The VM cannot reach the internet or resolve its names, apart from what `outbound` lists. Implies `private`, and cannot be combined with `lan`" }
     OutboundRouter: { type: string, description: "The router of the LAN on which `outbound` applies, as `ADDRESS@MAC`. The VM's machine sets it with the first rule. In a change, an empty string selects the router that this machine has now" }
-    Vlan: { type: integer, minimum: 0, maximum: 4094, description: "The VLAN of the LAN interface, which implies `lan`, or 0 for the untagged LAN. A change takes effect at the next start, and `lan: false` also removes the VLAN. The VM runs only on wired machines whose `vlans` contain it. Requires the `vlan` feature" }
+    Vlan: { type: integer, minimum: 0, maximum: 4094, description: "The VLAN of the LAN interface, which implies `lan`, or 0 for the untagged LAN. A change takes effect at the next start, and `lan: false` also removes the VLAN. The VM runs only on wired machines whose `vlans` contain it" }
     VlanTags: { type: string, enum: [unset, drop, pass], description: "What happens to frames that a guest on the untagged LAN tags itself. `drop` is the default for a new LAN interface, and is also set by any request that has `vlan` without this field. `pass` implies `lan`, and needs `vlan` to be 0. `unset` means that there is no LAN interface, or that an older release added it, in which case the tags pass. A change takes effect immediately, and requires the `routers` feature" }
-    Vlans: { type: array, maxItems: 12, items: { type: integer, minimum: 1, maximum: 4094 }, description: "The VLANs that the owner has declared for a machine's Ethernet cable. They count only while its `link` is `cable`, and are stored as its label `vlans`. Answers are sorted, and omit the field if the machine does not have the `vlan` feature" }
+    Vlans: { type: array, maxItems: 12, items: { type: integer, minimum: 1, maximum: 4094 }, description: "The VLANs that the owner has declared for a machine's Ethernet cable. They count only while its `link` is `cable`, and are stored as its label `vlans`. Answers are sorted" }
     CpuProfile:
       type: string
       enum: [default, standard, windows]
-      description: Adapts the CPU type to the guest, from the next time the VM starts. For a new Windows VM whose CPU type is `default` or `host`, `default` is replaced by `windows` if all machines have the `cpu-profiles` feature. If the value remains `default`, it behaves like `standard`
+      description: Adapts the CPU type to the guest, from the next time the VM starts. For a new Windows VM whose CPU type is `default` or `host`, `default` is replaced by `windows`. If the value remains `default`, it behaves like `standard`
     Isolation: { type: string, enum: [tcg, kvm, kvm+sandbox, sev-snp, tdx] }
     Progress:
       type: object
@@ -5494,7 +5502,7 @@ components:
         gossip: { $ref: '#/components/schemas/GossipStatistics' }
         relay: { $ref: '#/components/schemas/RelayStatistics' }
         udp_blocked: { type: boolean, description: "Relays respond over TCP but not over UDP, which means that this network blocks outgoing UDP" }
-        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "All current problems, most urgent first. Limited to 96 in total, and to 24 for each variant of a code. Absent on nodes that run an older version" }
+        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "All current problems, most urgent first. Limited to 96 in total, and to 24 for each variant of a code" }
         implied_problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "Problems that result from another problem, such as one for each VM on a failed machine" }
         problems_left_out: { type: integer, description: The number of further problems that did not fit in these two lists }
         alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: The problems whose codes are listed in the Alarm schema. Absent if there are none }
@@ -5583,7 +5591,7 @@ components:
               away: { type: boolean, description: The machine is waiting for `ppn unlock NODE`. A rented machine does not act as a helper until then }
               other_key: { type: boolean, description: The machine has a pool key that this node has not accepted. Enter that key's recovery phrase to resolve the conflict }
               behind: { type: boolean, description: "The pool key has been rotated, and this node has not seen the machine use the new key since this node started" }
-              opens: { type: string, enum: [itself, paper, away, swap, rented, old], description: "How the machine's encrypted VMs are unlocked after a reboot. With `swap`, `rented` or `old`, they never start" }
+              opens: { type: string, enum: [itself, paper, away, swap, rented], description: "How the machine's encrypted VMs are unlocked after a reboot. With `swap` or `rented`, they never start" }
               helped_by: { type: array, items: { type: string }, description: "The machine's helpers, any one of which is sufficient" }
         waiting:
           type: array
@@ -5620,7 +5628,7 @@ components:
         other: { $ref: '#/components/schemas/Step' }
     ProblemValues:
       type: object
-      description: "The values used in the messages, such as `words`, `cause`, `node`, `vms`, `count` or `copy_unix_ms`. Unknown values are omitted. src/problem/core/problems.def lists the values for each code. If a machine is short of disk space, `disk_space_node` names it and `disk_space` is its DiskSpace"
+      description: "The values used in the messages, such as `words`, `cause`, `node`, `vms`, `count` or `copy_unix_ms`. Unknown values are omitted. src/services/problem/core/problems.def lists the values for each code. If a machine is short of disk space, `disk_space_node` names it and `disk_space` is its DiskSpace"
       additionalProperties: true
       properties:
         node: { type: string }
@@ -5642,7 +5650,7 @@ components:
         disk_space_node: { type: string }
     DiskSpace:
       type: object
-      description: How the space is used on the disk that stores a machine's VMs (see node.md). Absent if PPN stores nothing there, or the machine runs 0.4.0 or older.
+      description: How the space is used on the disk that stores a machine's VMs (see node.md). Absent if PPN stores nothing there.
       required: [vm_bytes, snapshot_bytes, replica_bytes, reserved_bytes, image_bytes, unused_image_bytes, trash_bytes, superseded_bytes, thin_bytes]
       properties:
         vm_bytes: { type: integer }
@@ -5745,7 +5753,7 @@ components:
       properties:
         code: { type: string, description: The code of the problem or passed check. Findings about a VM's state use `vm` instead }
         problem_code: { type: string }
-        problem_severity: { type: string, enum: [error, warning, info], description: "The severity of the problem. Like `values`, it is absent for a passed check, and if the machine runs 0.5.0 or older" }
+        problem_severity: { type: string, enum: [error, warning, info], description: "The severity of the problem. Like `values`, it is absent for a passed check" }
         values: { $ref: '#/components/schemas/ProblemValues' }
         severity: { type: string, enum: [ok, hint, problem] }
         subject: { $ref: '#/components/schemas/ProblemSubject' }
@@ -5769,7 +5777,6 @@ components:
         incarnation: { type: integer, description: Increases within an epoch each time the node refutes a suspicion that it has failed }
         self: { type: boolean }
         rights: { $ref: '#/components/schemas/Rights' }
-        relay: { type: boolean, deprecated: true, description: The node has the `relay` permission }
         relay_port: { type: integer, description: "The UDP port of the node's relay, while the relay is running" }
         relay_tcp_port: { type: integer, description: "The relay's TCP port, for nodes on networks that block UDP" }
         relayed_bytes: { type: integer, description: The bytes that the machine has sent through the responding node's relay }
@@ -5863,7 +5870,6 @@ components:
         vcpus: { type: integer }
         isolation: { $ref: '#/components/schemas/Isolation' }
         created_unix_ms: { type: integer }
-        address: { type: string, deprecated: true, description: The same as ipv6 }
         ipv4: { type: string, description: Absent if the VM has no IPv4 address }
         ipv6: { type: string, description: Absent if the VM has no network }
         task: { type: string, description: The kind of task that has locked the VM }
@@ -5943,7 +5949,7 @@ components:
         private: { type: boolean, description: The VM is never placed on a rented machine }
         thin: { type: boolean, description: "Space is reserved only for the VM's data and some headroom. Omitted if false" }
         data_bytes: { type: integer, description: "The approximate size of a thin VM's disk file, or 0 for other VMs" }
-        revision: { type: integer, description: "Increases by one with each change made to the VM, and by more when it is removed. This field and those below are absent if its node runs 0.2.0, or lists hundreds of VMs with many labels" }
+        revision: { type: integer, description: "Increases by one with each change made to the VM, and by more when it is removed. This field and those below are absent if its node lists hundreds of VMs with many labels" }
         required_node: { type: string, description: The node that was requested for the VM. Absent if any node is allowed }
         priority: { $ref: '#/components/schemas/Priority' }
         io_limit_bytes_per_s: { $ref: '#/components/schemas/IoLimit' }
@@ -5959,10 +5965,10 @@ components:
         cpu_type: { $ref: '#/components/schemas/CpuType' }
         cpu_profile: { $ref: '#/components/schemas/CpuProfile' }
         cpu_type_limited_by: { type: string, description: "The machine that prevents the use of a newer CPU type. Present only if new VMs also get this VM's type, even though another machine supports a newer one" }
-        app: { type: string, description: "The recipe name, if the VM is an app. Requires the `apps` feature" }
+        app: { type: string, description: "The recipe name, if the VM is an app" }
         app_address: { type: string, description: "The protocol for connecting to the app (smb, http or https). The last two may be followed by :PORT" }
         tags: { $ref: '#/components/schemas/Tags' }
-        update: { type: string, enum: ["off", nightly], description: When the guest is updated. `nightly` requires the `apps` feature }
+        update: { type: string, enum: ["off", nightly], description: When the guest is updated }
         app_url: { type: string, description: 'The address at which users open the app, such as https://wiki.ppn or \\files' }
         health: { type: string, enum: [none, starting, ok, failed], description: Whether the app is responding. `none` means that the VM is not an app or is not running }
         update_unix_ms: { type: integer, description: "When the last update finished, or 0 if never" }
@@ -6263,7 +6269,6 @@ components:
         since_ms_ago: { type: integer, description: How long this path has been in use. Absent if no path has been confirmed to work }
         mtu: { type: integer, description: The MTU for packets to that node inside the mesh }
         relay: { type: string, description: Name of the relay }
-        ways: { type: array, items: { $ref: '#/components/schemas/PathCandidate' }, deprecated: true, description: The same as candidates }
         candidates:
           type: array
           description: All paths that were tried, starting with the path in use and followed by the others, best first
@@ -6288,7 +6293,7 @@ components:
       properties:
         id: { type: string, description: Stays the same when the result changes }
         time_unix_ms: { type: integer }
-        who: { type: string, description: "A user or device. Empty for actions by PPN itself, and for nodes running 0.2.0" }
+        who: { type: string, description: "A user or device. Empty for actions by PPN itself" }
         via: { type: string, enum: [cli, web, device, pool], description: "`cli` means any program that uses the socket, and `pool` means an automatic action by PPN" }
         node: { type: string, description: The node on which the action was requested }
         "on": { type: string, description: "The node that stores the entry, if different from `node`" }

@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
 
 enum { PASSWD_LINE_MAX = 4096, USERS_MAX = 10000 };
 

@@ -5,11 +5,11 @@
  * The user's name comes from the kernel. The header PPN-Actor only says that the user came through
  * the web UI. The header may name a device in two cases only: on the socket that is reserved for
  * the devices' ppn-web, or in a command that ppn-node itself runs for a device
- * (devices/passkey/approved.h). */
+ * (services/devices/passkey/approved.h). */
 
 #include <stdbool.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 
 #define API_ACTOR_HEADER "PPN-Actor"
 

@@ -8,12 +8,12 @@
 #include <stdint.h>
 
 #include "api/api_image.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/rights.h"
-#include "base/slice.h"
-#include "base/vm_fields.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/model/rights.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm_fields.h"
 
 enum {
     API_TTL_SECONDS_MAX = 30 * 24 * 3600, /* of an invite */

@@ -12,12 +12,12 @@
 
 #include "api/api_internal.h"
 #include "api/api_remote.h"
-#include "base/advice_json.h"
-#include "base/assert.h"
-#include "base/host.h"
-#include "base/step.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/assert.h"
+#include "lib/base/host.h"
+#include "lib/base/step.h"
 #include "ppn_version.h"
-#include "unpack/scratch_file.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048, ACTOR_MAX = 128 };
 

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "api/api_request.h"
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 struct api_client;
 

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "api/api_server_internal.h"
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 
 enum { PUMP_BYTES = 16 * 1024, CONSOLE_CLOSE_SECONDS = 10 };
 

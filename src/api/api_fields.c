@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/json/vm_json.h"
 
 enum { JSON_DEPTH_MAX = 8, JSON_VALUES_MAX = 4096 };

@@ -10,12 +10,12 @@
 #include <stdint.h>
 
 #include "api/api_backend.h"
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/field.h"
-#include "base/name.h"
-#include "base/slice.h"
-#include "base/vm_fields.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/model/field.h"
+#include "lib/base/name.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm_fields.h"
 
 struct api_fields {
     json_t *object; /* owned */

@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/firmware.h"
-#include "base/id.h"
-#include "base/name.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/model/firmware.h"
 
 struct api_image_view {
     const char *name;

@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "api/api_json_maker.h"
-#include "base/advice_json.h"
-#include "base/arch.h"
-#include "base/endpoint.h"
-#include "base/rights.h"
-#include "base/space_json.h"
-#include "base/vlan.h"
+#include "lib/base/advice_json.h"
+#include "lib/model/arch.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/rights.h"
+#include "lib/model/space_json.h"
+#include "lib/model/vlan.h"
 
 static void add_fingerprint(struct maker *m, const struct ppn_node_id *id)
 {
@@ -44,9 +44,6 @@ static void add_labels(struct maker *m, const struct ppn_label *labels, uint32_t
 static void add_vlans(struct maker *m, const struct ppn_profile *profile)
 {
     struct ppn_vlans vlans = ppn_profile_vlans(profile);
-    if ((profile->features & PPN_FEATURE_VLAN) == 0)
-        return;
-
     json_t *list = json_array();
     for (uint32_t i = 0; i < vlans.count; i++)
         m->failed |= json_array_append_new(list, json_integer(vlans.ids[i])) != 0;
@@ -161,7 +158,6 @@ json_t *api_json_node(const struct api_node_view *node)
     if (node->revocation_pending)
         add_bool(&m, "revocation_pending", true);
     add_text(&m, "rights", ppn_rights_text(node->rights, rights));
-    add_bool(&m, "relay", (node->rights & PPN_RIGHT_RELAY) != 0);
     if (profile->relay_port != 0)
         add_u64(&m, "relay_port", profile->relay_port);
     if (profile->relay_tcp_port != 0)
@@ -411,7 +407,6 @@ json_t *api_json_path(const struct api_path_view *path)
         if (json_array_append_new(candidates, json_candidate(&path->candidates[i])) != 0)
             m.failed = true;
     }
-    add(&m, "ways", json_incref(candidates)); /* their name in 0.1.0 */
     add(&m, "candidates", candidates);
     return made(&m);
 }

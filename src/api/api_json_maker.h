@@ -7,9 +7,9 @@
 #include <arpa/inet.h>
 #include <jansson.h>
 
-#include "base/advice_json.h"
-#include "base/endpoint.h"
-#include "base/id.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/id.h"
+#include "lib/model/endpoint.h"
 
 /* jansson's *_new functions fail on a NULL value. So checking each addition detects that memory ran
  * out. */

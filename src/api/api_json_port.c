@@ -4,8 +4,8 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "base/advice_json.h"
-#include "base/endpoint.h"
+#include "lib/base/advice_json.h"
+#include "lib/model/endpoint.h"
 
 static json_t *address_json(const uint8_t address[static 16])
 {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include <stdio.h>
 #include <string.h>
 
 #include "api/api_json.h"
 #include "api/api_json_maker.h"
-#include "base/advice_json.h"
-#include "base/disk_layout.h"
-#include "base/mac.h"
-#include "base/vm_sync.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/mac.h"
+#include "lib/model/vm_sync.h"
 #include "vm/json/vm_json.h"
 
 static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6])
@@ -257,7 +255,6 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     }
     add_address(&m, "ipv4", status->address.ipv4);
     add_address(&m, "ipv6", status->address.ipv6);
-    add_address(&m, "address", status->address.ipv6); /* the name of this field in 0.1.0 */
     add_mac(&m, "lan_mac", status->address.lan_mac);
     struct ppn_request_id hardware = ppn_vm_hardware_id(&vm->info.id, &vm->info.config.demand);
     ppn_request_id_text(&hardware, id);

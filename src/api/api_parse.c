@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "api/api_backend.h"
-#include "base/step.h"
-#include "input/name.h"
-#include "input/text.h"
+#include "lib/base/step.h"
+#include "lib/input/name.h"
+#include "lib/input/text.h"
 
 enum ppn_error api_vm_ref_parse(const char *text, struct api_vm_ref *vm,
                                 struct ppn_failure *failure)

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "api/api_fields.h"
-#include "base/assert.h"
-#include "base/disk_layout.h"
-#include "base/mac.h"
-#include "base/step.h"
-#include "input/ssh_key.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/mac.h"
+#include "lib/base/step.h"
+#include "lib/input/ssh_key.h"
+#include "lib/input/text.h"
 #include "vm/json/vm_json.h"
 
 enum { NAME_SUFFIX = 5 };
@@ -184,7 +184,7 @@ static void default_name(struct ppn_vm_spec *spec)
     PPN_ASSERT(ppn_name_valid(spec->config.name));
 }
 
-/* The first CD also stands as the image, which is what older nodes list. */
+/* The first CD also stands as the image, which is what the list of VMs shows. */
 static void settle_by_hand(struct api_fields *fields, struct ppn_vm_spec *spec, ppn_field_set given)
 {
     struct ppn_demand *demand = &spec->config.demand;
@@ -211,7 +211,7 @@ static void settle_by_hand(struct api_fields *fields, struct ppn_vm_spec *spec, 
     demand->tpm |= (given & ppn_vm_field_bit("tpm")) == 0;
 }
 
-/* The fields of a request that base/vm_fields.c does not describe. */
+/* The fields of a request that lib/model/vm_fields.c does not describe. */
 static const struct api_field run_fields[] = {
     {API_NAME(struct api_run, spec.config.demand.node, "node")},
     {API_FIELD(struct api_run, spec.password_hash, "password_hash", TEXT, .flags = PPN_FIELD_EMPTY,

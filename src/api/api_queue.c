@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "api/api_internal.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 enum { QUEUE_FIRST = 1024 };
 

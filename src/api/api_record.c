@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "api/api_internal.h"
-#include "os/os_lab.h"
+#include "lib/os/os_lab.h"
 
 enum { HEAD_MAX = 256, WORD_MAX = 31, SAMPLE_MAX = 256 * 1024 };
 

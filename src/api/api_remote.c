@@ -10,15 +10,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 
-enum {
-    CONNECT_S = 20,
-    PROBE_S = 10,
-    PIECE = 16 * 1024,
-    HTTP_NO_SESSION = 401,
-    HTTP_NEEDS_TLS = 426
-};
+enum { CONNECT_S = 20, PROBE_S = 10, PIECE = 16 * 1024, HTTP_NEEDS_TLS = 426 };
 
 bool api_client_is_remote(const char *socket_path)
 {
@@ -96,11 +90,7 @@ enum ppn_error api_remote_unanswered(const char *origin, CURLcode result, bool s
 
 void api_remote_reword(struct api_client_failure *failure)
 {
-    if (failure->status == HTTP_NO_SESSION)
-        (void)ppn_fail(&failure->failure, PPN_ERROR_UNSUPPORTED,
-                       "the machine that serves this device runs an older version of PPN, which "
-                       "accepts only the web UI. Upgrade that machine");
-    else if (failure->status == HTTP_NEEDS_TLS)
+    if (failure->status == HTTP_NEEDS_TLS)
         (void)ppn_fail(&failure->failure, PPN_ERROR_UNAUTHORIZED,
                        "this pool does not accept plain HTTP. Set PPN_SOCKET=https://pool.ppn");
     else if (failure->failure.code == PPN_ERROR_SIGNATURE)

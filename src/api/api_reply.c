@@ -7,8 +7,8 @@
 #include "api/api_internal.h"
 #include "api/api_json.h"
 #include "api/api_text.h"
-#include "base/advice_json.h"
-#include "base/assert.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/assert.h"
 
 static const char json_media_type[] = "application/json";
 static const char lines_type[] = "application/x-ndjson";

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "api/api_internal.h"
-#include "base/assert.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
 
 static uint32_t requests_open;
 static LIST_HEAD(, api_request) guarded;

@@ -18,9 +18,9 @@
 #include "api/api_actor.h"
 #include "api/api_args.h"
 #include "api/api_views.h"
-#include "base/error.h"
-#include "base/id.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/slice.h"
 
 struct api_request;
 struct api_backend;
@@ -105,7 +105,7 @@ bool api_requests_check_guards(void);
 void api_reply_failure(struct api_request *request, const struct ppn_failure *failure);
 void api_reply_error(struct api_request *request, enum ppn_error code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same with a next step (base/step.h). */
+/* The same with a next step (lib/base/step.h). */
 void api_reply_with(struct api_request *request, enum ppn_error code, struct ppn_advice advice,
                     const char *format, ...) __attribute__((format(printf, 4, 5)));
 

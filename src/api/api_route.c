@@ -3,16 +3,8 @@
 #include <string.h>
 
 #include "api/api_internal.h"
-#include "base/assert.h"
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
+#include "lib/base/assert.h"
+#include "lib/base/id.h"
 
 /* Undoes %XX; false for bad ones, for what decodes to a control character, and when too long. */
 static bool decode(const char *from, size_t size, char *to, size_t most)
@@ -21,12 +13,11 @@ static bool decode(const char *from, size_t size, char *to, size_t most)
     for (size_t i = 0; i < size; i++) {
         char c = from[i];
         if (c == '%') {
-            bool whole = size - i > 2;
-            int high = whole ? hex_digit(from[i + 1]) : -1;
-            int low = whole ? hex_digit(from[i + 2]) : -1;
-            if (high < 0 || low < 0)
+            uint8_t byte = 0;
+            if (size - i <= 2 ||
+                ppn_unhex((char[]){from[i + 1], from[i + 2], '\0'}, &byte, 1) != PPN_OK)
                 return false;
-            c = (char)(high * 16 + low);
+            c = (char)byte;
             i += 2;
         }
         if (used == most || (unsigned char)c < ' ' || c == 0x7f)

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "api/api_server_internal.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
 
 enum {
     CONNECTION_MEMORY = 32 * 1024,

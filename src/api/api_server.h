@@ -7,8 +7,8 @@
 #include <sys/types.h>
 
 #include "api/api_backend.h"
-#include "base/error.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/os/os_loop.h"
 
 struct api_server;
 

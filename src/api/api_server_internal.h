@@ -8,7 +8,7 @@
 
 #include "api/api_request.h"
 #include "api/api_server.h"
-#include "os/os_stream.h"
+#include "lib/os/os_stream.h"
 
 struct api_connection {
     struct api_connection *next, *previous;

@@ -10,12 +10,12 @@
 #include <stdint.h>
 
 #include "api/api_image.h"
-#include "base/advice.h"
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/vm.h"
+#include "lib/base/advice.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/model/vm.h"
 
 enum { API_SCHEMA = 1 };
 

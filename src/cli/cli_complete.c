@@ -6,11 +6,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
 #include "cli/vm/cli_ssh.h"
-#include "os/os_child.h"
+#include "lib/base/name.h"
+#include "lib/os/os_child.h"
 
 enum { TIMEOUT_S = 2, KEY_MAX = 64 };
 

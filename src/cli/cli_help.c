@@ -4,9 +4,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "base/number.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
 
 enum { WORD_MAX = CLI_TEXT_MAX, GUESSES_MAX = 4, HELP_INDENT = 19, HELP_WIDTH = 80 };
 

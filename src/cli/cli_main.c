@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include <getopt.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,8 +11,7 @@
 #include "cli/common/cli_advice.h"
 #include "cli/image/download.h"
 #include "cli/sign/cli_tunnel.h"
-#include "host/os_release.h"
-#include "os/os_options.h"
+#include "lib/host/os_release.h"
 #include "ppn_version.h"
 
 static void look_around(struct cli *cli)
@@ -51,7 +51,7 @@ static int global_options(struct cli *cli, int argc, char **argv)
                                             {"help", no_argument, NULL, 'h'},
                                             {0}};
     int letter;
-    while ((letter = os_getopt("ppn", argc, argv, "+hV", options, NULL)) != -1) {
+    while ((letter = getopt_long(argc, argv, "+hV", options, NULL)) != -1) {
         switch (letter) {
         case 'S':
             cli->socket = optarg;

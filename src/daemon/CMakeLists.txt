@@ -1,10 +1,9 @@
-file(GLOB sources CONFIGURE_DEPENDS api/*.c)
-ppn_library(daemon_api SOURCES ${sources}
-    LINK ppn_app ppn_backup_settings ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_problem ppn_problem_json ppn_scrub ppn_sealing ppn_selftest ppn_shared ppn_usb ppn_node_mesh)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}
-    LINK ppn_daemon_api ppn_host)
+    LINK ppn_app ppn_backup_settings ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_history ppn_images_routes
+         ppn_members ppn_monitor ppn_move ppn_scrub ppn_sealing ppn_selftest ppn_shared ppn_tasks_routes ppn_trash ppn_usb
+         ppn_vms_routes ppn_host)
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
+#include "lib/os/os_address.h"
 
 enum {
     LOOK_AGAIN_S = 60,

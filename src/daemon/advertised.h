@@ -4,7 +4,7 @@
 /* The public addresses from the setting `advertise`. A name is resolved every minute, because it
  * may belong to a router whose address changes. If that fails, the last addresses stay. */
 
-#include "base/facts.h"
+#include "lib/model/facts.h"
 
 struct node_advertised;
 struct node_pool;
@@ -14,7 +14,7 @@ struct node_advertised *node_advertised_open(const struct node_pool *pool);
 /* NULL is allowed. Call it before the pool's worker is closed. */
 void node_advertised_close(struct node_advertised *advertised);
 
-/* Replaces *advertised if the options have changed (address/assigned.h). */
+/* Replaces *advertised if the options have changed (services/address/assigned.h). */
 void node_advertised_refresh(struct node_advertised **advertised);
 /* The first DNS name, or "". */
 const char *node_advertised_name(const struct node_advertised *advertised);

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "os/os_disk_probe.h"
-#include "os/os_mounts.h"
+#include "lib/os/os_disk_probe.h"
+#include "lib/os/os_mounts.h"
 
 static int probe_folder(const char *folder, bool has_file)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the daemon probes (os/os_disk_probe.h): the state folder and the folder of the VMs. */
+/* What the daemon probes (lib/os/os_disk_probe.h): the state folder and the folder of the VMs. */
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 #define NODE_DISK_PROBE_FILE ".writable"
 

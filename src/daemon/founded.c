@@ -8,14 +8,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "admission/admission.h"
-#include "admission/paper.h"
-#include "base/log.h"
-#include "input/setting.h"
-#include "input/text.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/paper.h"
+#include "lib/base/log.h"
+#include "lib/input/setting.h"
+#include "lib/input/text.h"
 #include "node/pool/guest_range.h"
-#include "os/os_file.h"
-#include "os/os_random.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_random.h"
 
 enum { MARK_PATH_MAX = NODE_PATH_MAX + 16 };
 
@@ -35,7 +35,7 @@ enum ppn_error node_founded_check(const struct node_options *options, struct ppn
     return ppn_fail(
         failure, PPN_ERROR_CONFLICT,
         "the pool %s was created here, but %.60s is empty: is its disk mounted? If it is lost: "
-        "ppn-node --rejoin, with --seed HOST to join a pool or --found NAME to start over",
+        "ppn-node --rejoin, with --seed HOST to join a pool or --create-pool NAME to start over",
         network, options->state_dir);
 }
 
@@ -167,7 +167,7 @@ enum ppn_error node_founded_key(const struct node_options *options, const struct
     return ppn_fail(
         failure, PPN_ERROR_CONFLICT,
         "%s already exists, with a key that is on this machine. To create it again: sudo ppn-node "
-        "--rejoin --found %s, then run this again. To keep it, remove the setting admin-key",
+        "--rejoin --create-pool %s, then run this again. To keep it, remove the setting admin-key",
         options->found, options->found);
 }
 

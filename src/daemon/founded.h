@@ -7,8 +7,8 @@
  * the file CONFIG.founded records the founding outside the state directory. A network that is
  * founded from the command line needs no such file. */
 
-#include "base/error.h"
-#include "encryption/keys/core/backup_key.h"
+#include "lib/base/error.h"
+#include "pool/keys/backup_key.h"
 #include "node/pool/options.h"
 
 /* CONFLICT when the configuration file has `found` and has founded a network before. */

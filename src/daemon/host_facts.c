@@ -5,25 +5,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/indirect.h"
-#include "base/log.h"
+#include "pool/admission/admission.h"
+#include "lib/base/assert.h"
+#include "lib/model/indirect.h"
+#include "lib/base/log.h"
 #include "daemon/advertised.h"
 #include "daemon/disk_probe.h"
 #include "daemon/kvm.h"
 #include "daemon/offer.h"
-#include "host/boot.h"
-#include "host/facts.h"
-#include "host/os_release.h"
+#include "lib/host/boot.h"
+#include "lib/host/facts.h"
+#include "lib/host/os_release.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
-#include "os/os_disk_probe.h"
-#include "os/os_file.h"
-#include "os/os_net.h"
-#include "os/os_poll.h"
-#include "os/os_space.h"
-#include "wire/facts.h"
+#include "lib/os/os_disk_probe.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_poll.h"
+#include "lib/os/os_space.h"
+#include "pool/wire/facts.h"
 
 enum { COLLECT_PERIOD_S = 10 };
 

@@ -4,8 +4,8 @@
 /* Collects the profile and the load of this machine: hardware, endpoints, labels, images and VMs.
  * It publishes them when they have changed enough to matter to other members. */
 
-#include "base/error.h"
-#include "base/facts.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
 #include "gossip/gossip.h"
 
 struct node_host_facts;

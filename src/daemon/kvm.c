@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/arch.h"
-#include "base/log.h"
-#include "host/cpu_type.h"
+#include "lib/base/log.h"
+#include "lib/host/cpu_type.h"
+#include "lib/model/arch.h"
 #include "node/pool/pool.h"
 
 static void apply(struct node_kvm *kvm, const struct host_kvm_report *report)

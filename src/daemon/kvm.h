@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs the KVM probe (host/kvm.h) until it passes. It writes the results into the pool: the
- * profile's KVM level and isolation, and the facts for src/problem. */
+/* Runs the KVM probe (lib/host/kvm.h) until it passes. It writes the results into the pool: the
+ * profile's KVM level and isolation, and the facts for src/services/problem. */
 
-#include "host/kvm.h"
-#include "os/os_loop.h"
-#include "problem/core/judge.h"
+#include "lib/host/kvm.h"
+#include "lib/os/os_loop.h"
+#include "services/problem/core/judge.h"
 
 struct node_pool;
 

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "daemon/node.h"
 #include "daemon/ports.h"
 #include "daemon/rejoin.h"
-#include "host/os_release.h"
+#include "lib/host/os_release.h"
 #include "node/membership/gossip.h"
-#include "os/os_process.h"
+#include "lib/os/os_process.h"
 #include "ppn_version.h"
 
 enum { BIG_BLOCK = 128 * 1024 };

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
+#include "lib/os/os_file.h"
+#include "lib/store/store_legacy.h"
 #include "node/pool/old_identity.h"
-#include "os/os_file.h"
-#include "store/store_legacy.h"
+#include "pool/wire/codec.h"
 #include "vm/core/vm.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/host/vm_file.h"
-#include "wire/codec.h"
+#include "vm/host/state/vm_file.h"
 
 enum { RECORD_MAJOR = 1, RECORD_FIELDS = 19, RECORD_BYTES_MAX = 1024 };
 

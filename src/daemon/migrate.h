@@ -6,9 +6,9 @@
  * also holds the records of the VMs, which now belong beside their disks. Images need no change.
  * vm/guest/vm_legacy.h gives the guests their new addresses. May block: start-up only. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
+#include "pool/wire/stored.h"
 #include "vm/core/vm_msg.h"
-#include "wire/stored.h"
 
 /* Converts a VM record of 0.1.0 into a valid current one. Returns CORRUPT for any other input.
  * Pure. */

@@ -5,19 +5,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "address/addresses.h"
-#include "admission/admission.h"
-#include "backup/phrase.h"
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/step.h"
-#include "daemon/api/events.h"
-#include "devices/api/page.h"
+#include "services/address/addresses.h"
+#include "pool/admission/admission.h"
+#include "services/backup/secrets/phrase.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "services/events/events.h"
+#include "services/devices/api/page.h"
 #include "daemon/founded.h"
 #include "daemon/host_facts.h"
-#include "encryption/keys/keys.h"
-#include "failover/leases.h"
+#include "node/keys/keys.h"
+#include "services/failover/leases.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -37,13 +37,13 @@
 #include "node/transfer/transfer.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
-#include "devices/people/reach.h"
-#include "os/os_file.h"
-#include "os/os_notify.h"
-#include "os/os_random.h"
-#include "os/os_udp.h"
-#include "replica/replicas.h"
-#include "devices/vpn/vpn.h"
+#include "services/devices/people/reach.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_notify.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_udp.h"
+#include "services/replica/replicas.h"
+#include "services/devices/vpn/vpn.h"
 
 enum {
     WORKER_THREADS = 2,
@@ -243,7 +243,7 @@ static enum ppn_error found_or_join(struct node *node, struct ppn_failure *failu
         strcmp(admission_network_name(node->pool.log), network) != 0)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "this machine belongs to the pool %s; to create the pool %s instead, "
-                        "keeping its VMs: ppn-node --rejoin --found %s",
+                        "keeping its VMs: ppn-node --rejoin --create-pool %s",
                         admission_network_name(node->pool.log), network, network);
     if (network[0] != '\0' && founded &&
         node_founded_key(&node->pool.options, node->pool.log, failure) != PPN_OK)

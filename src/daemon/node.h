@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "node/pool/flows.h"
-#include "wire/peer.h"
+#include "pool/wire/peer.h"
 
 struct node_autostart;
 struct node_change;

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: ISC
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "https/https.h"
-#include "monitor/alerts.h"
-#include "devices/api/device_locks.h"
-#include "daemon/api/events.h"
-#include "devices/api/page.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "node/pool/too_old.h"
+#include "services/https/https.h"
+#include "services/monitor/alerts.h"
+#include "services/devices/api/device_locks.h"
+#include "services/events/events.h"
+#include "services/devices/api/page.h"
 #include "node/api/remote.h"
-#include "monitor/reports.h"
+#include "services/monitor/reports.h"
 #include "node/images/images.h"
-#include "encryption/keys/keys.h"
-#include "failover/leases.h"
-#include "failover/takeover.h"
+#include "node/keys/keys.h"
+#include "services/failover/leases.h"
+#include "services/failover/takeover.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_server.h"
 #include "node/membership/joins.h"
@@ -31,12 +32,12 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
-#include "devices/people/reach.h"
+#include "services/devices/people/reach.h"
 #include "node/vms/rented_images.h"
 #include "node/vms/rented_offline.h"
-#include "replica/replicas.h"
+#include "services/replica/replicas.h"
 #include "node/transfer/transfer.h"
-#include "move/moves.h"
+#include "services/move/moves.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
@@ -44,7 +45,7 @@
 #include "node/vms/vanished.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
-#include "devices/vpn/vpn.h"
+#include "services/devices/vpn/vpn.h"
 
 static const char *state_name(enum gossip_state state)
 {
@@ -272,7 +273,9 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_SHARED_SUMMARY:
         return node_shared_sync_frame(node->flows.shared_sync, node_link_peer(link), frame);
     case WIRE_PEER_REPLICA:
-        return node_replicas_frame(node->flows.replicas, link, frame);
+        return node_member_is_too_old(node->flows.pool, node_link_peer(link))
+                   ? PPN_OK
+                   : node_replicas_frame(node->flows.replicas, link, frame);
     case WIRE_PEER_ALERTS:
         return node_alerts_frame(node->flows.alerts, node_link_peer(link), frame);
     case WIRE_PEER_KEYS:

@@ -3,14 +3,14 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/disk.h"
-#include "base/endpoint.h"
-#include "os/os_address.h"
-#include "os/os_public.h"
+#include "lib/base/assert.h"
+#include "lib/model/disk.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_public.h"
 #include "placement/placement.h"
 #include "vm/net/vm_tap.h"
-#include "wire/facts.h"
+#include "pool/wire/facts.h"
 
 enum { MEMORY_STEP_MIB = 64, MEMORY_SHARE = 32 };
 

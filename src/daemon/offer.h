@@ -4,8 +4,8 @@
 /* Chooses the endpoints, labels and load that this machine publishes. These functions are pure;
  * host_facts.c measures and sends. */
 
-#include "base/facts.h"
-#include "os/os_net.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_net.h"
 
 struct node_offer_endpoints {
     const struct ppn_endpoint *advertised; /* from the setting `advertise` */

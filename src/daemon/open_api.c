@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
-#include "daemon/api/action_table.h"
-#include "daemon/api/event_poller.h"
-#include "daemon/api/events.h"
-#include "daemon/api/history.h"
-#include "daemon/api/history_requests.h"
-#include "daemon/api/serve.h"
+#include "daemon/action_table.h"
 #include "daemon/node.h"
-#include "devices/api/page.h"
+#include "daemon/serve.h"
 #include "node/api/remote.h"
+#include "services/devices/api/page.h"
+#include "services/events/event_poller.h"
+#include "services/events/events.h"
+#include "services/history/history.h"
+#include "services/history/history_requests.h"
 
 enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
 {

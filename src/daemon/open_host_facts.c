@@ -3,9 +3,9 @@
 #include "daemon/node.h"
 #include "daemon/offer.h"
 #include "daemon/space.h"
-#include "encryption/keys/new_vms.h"
-#include "failover/takeover.h"
-#include "failover/takeover_orphans.h"
+#include "node/keys/new_vms.h"
+#include "services/failover/takeover.h"
+#include "services/failover/takeover_orphans.h"
 #include "node/images/images.h"
 #include "node/membership/gossip.h"
 #include "node/mesh/mesh.h"
@@ -16,8 +16,8 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_room.h"
 #include "vm/host/vm_care.h"
-#include "vm/host/vm_reservation.h"
-#include "vm/host/vm_space.h"
+#include "vm/host/space/vm_reservation.h"
+#include "vm/host/space/vm_space.h"
 
 static bool observed_endpoint(void *context, struct ppn_endpoint *endpoint)
 {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "daemon/api/events.h"
 #include "daemon/node.h"
-#include "devices/api/page.h"
-#include "encryption/keys/core/keys_core.h"
-#include "encryption/keys/keys.h"
+#include "node/keys/keys.h"
 #include "node/mesh/mesh.h"
+#include "pool/keys/keys_core.h"
+#include "services/devices/api/page.h"
+#include "services/events/events.h"
 
 /* Returns false for the address of a router that the member is behind, because the hosts around
  * that router are not on our LAN. */
@@ -39,6 +39,13 @@ static void observation_of(void *context, const struct ppn_node_id *member,
     observation->at = path->proven_at;
 }
 
+/* A quiet path's next ping may come later than KEYS_PENDING_S. */
+static void observe(void *context, const struct ppn_node_id *member)
+{
+    const struct node *node = context;
+    node_mesh_probe(node->flows.mesh, member);
+}
+
 static void on_changed(void *context)
 {
     const struct node *node = context;
@@ -59,6 +66,7 @@ enum ppn_error node_open_keys(struct node *node, struct ppn_failure *failure)
                                       .peers = node->flows.peers,
                                       .context = node,
                                       .observation = observation_of,
+                                      .observe = observe,
                                       .changed = on_changed,
                                       .sealing_changed = on_sealing_changed};
     return node_keys_open(&config, &node->flows.keys, failure);

@@ -2,15 +2,15 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "failover/divergence.h"
-#include "failover/leases.h"
-#include "failover/takeover.h"
-#include "host/kvm.h"
-#include "move/move_link.h"
+#include "lib/host/kvm.h"
 #include "node/mesh/mesh.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/own_vms.h"
-#include "replica/replicas.h"
+#include "services/failover/divergence.h"
+#include "services/failover/leases.h"
+#include "services/failover/takeover.h"
+#include "services/move/move_link.h"
+#include "services/replica/replicas.h"
 
 /* Only the replica's age counts. Updates often fail just before a machine dies, which is when the
  * automatic failover is needed. */

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: ISC
-#include "daemon/api/events.h"
-#include "daemon/api/serve.h"
 #include "daemon/node.h"
+#include "daemon/serve.h"
 #include "daemon/shared_kinds.h"
-#include "encryption/state_key/state_keys.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -15,6 +13,8 @@
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
 #include "node/pool/shared_settings.h"
+#include "services/encryption/state_key/state_keys.h"
+#include "services/events/events.h"
 
 /* ---- hooks that report events ---- */
 
@@ -30,6 +30,17 @@ static void on_join(void *context, const struct node_join *join, bool ended)
 {
     const struct node *node = context;
     node_events_join(node->flows.events, join, ended);
+}
+
+static void on_gossip_packet(void *context, const struct ppn_node_id *member,
+                             enum gossip_packet_kind kind, bool sent)
+{
+    const struct node *node = context;
+    if (kind == GOSSIP_PING)
+        node_mesh_gossip(node->flows.mesh, member,
+                         sent ? PATH_GOSSIP_PING_SENT : PATH_GOSSIP_PING_RECEIVED);
+    else if (kind == GOSSIP_ACK && !sent)
+        node_mesh_gossip(node->flows.mesh, member, PATH_GOSSIP_ACK_RECEIVED);
 }
 
 /* ---- hooks that use other flows ---- */
@@ -131,8 +142,8 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
     struct node_join_client_config client = {
         &node->pool, flows->log, {node, hooks->reached, hooks->joined}};
     flows->join_client = node_join_client_new(&client);
-    struct node_gossip_config gossip = {&node->pool,
-                                        {node, node_notify_gossip, node_notify_resumed}};
+    struct node_gossip_config gossip = {
+        &node->pool, {node, node_notify_gossip, node_notify_resumed, on_gossip_packet}};
     flows->gossip = node_gossip_new(&gossip);
     return flows->log_sync != NULL && flows->rekey != NULL && flows->joins != NULL &&
                    flows->join_server != NULL && flows->join_client != NULL &&

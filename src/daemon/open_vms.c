@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
-#include "daemon/api/events.h"
-#include "daemon/api/history.h"
-#include "daemon/api/history_sync.h"
+#include "services/events/events.h"
+#include "services/history/history.h"
+#include "services/history/history_sync.h"
 #include "node/api/vm_view.h"
 #include "node/images/images.h"
-#include "encryption/keys/keys.h"
-#include "encryption/keys/new_vms.h"
-#include "failover/leases.h"
-#include "failover/takeover.h"
+#include "node/keys/keys.h"
+#include "node/keys/new_vms.h"
+#include "services/failover/leases.h"
+#include "services/failover/takeover.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/mesh/mesh.h"
@@ -20,8 +20,8 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
-#include "devices/people/reach.h"
-#include "replica/replicas.h"
+#include "services/devices/people/reach.h"
+#include "services/replica/replicas.h"
 #include "node/vms/autostart.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
@@ -280,39 +280,12 @@ static enum ppn_error open_groups(struct node *node, struct ppn_failure *failure
     return node_groups_open(&config, &node->flows.groups, failure);
 }
 
-static void on_said(void *context, const struct ppn_failure *failure)
-{
-    (void)context;
-    if (failure != NULL)
-        ppn_log(PPN_LOG_WARN, "vm-moved", "text=\"%s\"", failure->text);
-}
-
-static bool say_moved(void *context, const struct admission_vm *vm)
-{
-    static struct admission_made made;
-    const struct node *node = context;
-    struct ppn_failure failure = {0};
-    char text[PPN_UUID_TEXT];
-    if (!node_log_latest(node->flows.log))
-        return false;
-    if (node_log_make_vm(node->flows.log, vm, &made, &failure) != PPN_OK) {
-        on_said(NULL, &failure);
-        return true;
-    }
-    ppn_request_id_text(&vm->id, text);
-    ppn_log(PPN_LOG_INFO, "vm-moved", "vm=%s text=\"came from another machine\"", text);
-    node_log_submit(node->flows.log, admission_made_slice(&made), on_said, NULL);
-    return true;
-}
-
 static enum ppn_error open_moved(struct node *node, struct ppn_failure *failure)
 {
     struct node_moved_config config = {.pool = &node->pool,
                                        .own_vms = node->flows.own_vms,
                                        .directory = node->flows.directory,
-                                       .ownership = node->flows.ownership,
-                                       .context = node,
-                                       .say = say_moved};
+                                       .ownership = node->flows.ownership};
     return node_moved_open(&config, &node->flows.moved, failure);
 }
 

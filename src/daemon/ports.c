@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "node/mesh/bridge.h"
-#include "devices/vpn/settings.h"
+#include "services/devices/vpn/settings.h"
 
 enum { FREE_FOR_ALL = 1024 }; /* every user may bind this port and higher ones */
 

@@ -5,7 +5,7 @@
  * does not run. */
 
 #include "node/pool/options.h"
-#include "os/os_port_guard.h"
+#include "lib/os/os_port_guard.h"
 
 /* Writes the ranges of unprivileged ports that the daemon and its children bind. Returns their
  * number. */

@@ -6,20 +6,20 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/log.h"
-#include "encryption/keys/keys.h"
-#include "host/os_release.h"
-#include "host/power_policy.h"
+#include "lib/base/log.h"
+#include "lib/host/os_release.h"
+#include "lib/host/power_policy.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_lab.h"
+#include "lib/os/os_path.h"
+#include "lib/os/os_poll.h"
+#include "lib/os/os_supervisor.h"
+#include "lib/os/os_worker.h"
+#include "node/keys/keys.h"
 #include "node/pool/flows.h"
-#include "os/os_file.h"
-#include "os/os_lab.h"
-#include "os/os_path.h"
-#include "os/os_poll.h"
-#include "os/os_supervisor.h"
-#include "os/os_worker.h"
-#include "problem/core/judge.h"
+#include "services/problem/core/judge.h"
+#include "services/wake/waker.h"
 #include "vm/host/vm_host.h"
-#include "wake/waker.h"
 
 /* An empty file here also masks PPN's settings for logind, so one switch covers both. */
 #define OPT_OUT_FILE "/etc/systemd/logind.conf.d/ppn.conf"
@@ -79,10 +79,9 @@ static size_t on_granted(void *context, struct ppn_slice bytes)
     return bytes.size;
 }
 
-static void on_inhibitor_ended(void *context, const char *cause, struct ppn_duration wait)
+static void on_inhibitor_ended(void *context, const char *cause, struct ppn_duration)
 {
     struct node_power *power = context;
-    (void)wait;
     if (power->cause[0] == '\0')
         ppn_log(PPN_LOG_WARN, "sleep-inhibitor", "cause=\"%s\"", cause);
     power->held = false;

@@ -6,14 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "daemon/migrate.h"
 #include "daemon/rejoin_internal.h"
 #include "node/pool/old_identity.h"
 #include "node/pool/settings.h"
-#include "os/os_file.h"
-#include "store/store.h"
-#include "store/store_reserve.h"
+#include "lib/os/os_file.h"
+#include "lib/store/store.h"
+#include "lib/store/store_reserve.h"
 
 enum { MARK_BYTES = 64 * 1024, OLD_MAX = 1000 };
 

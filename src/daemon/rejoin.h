@@ -15,7 +15,7 @@
  * Nothing is deleted, and no step changes a disk or an image. Steps 3 to 6 wait for the next
  * start when a daemon runs. The keys move first, so a new store never uses a revoked key. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/pool/options.h"
 
 struct os_loop;

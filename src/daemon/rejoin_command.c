@@ -3,15 +3,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/newcomer.h"
-#include "base/log.h"
+#include "pool/admission/newcomer.h"
+#include "lib/base/log.h"
 #include "daemon/founded.h"
 #include "daemon/migrate.h"
 #include "node/pool/identity.h"
 #include "daemon/rejoin.h"
 #include "daemon/rejoin_internal.h"
-#include "os/os_loop.h"
-#include "vm/host/vm_file.h"
+#include "lib/os/os_loop.h"
+#include "vm/host/state/vm_file.h"
 
 enum { NAMES_SHOWN = 12 };
 
@@ -124,7 +124,8 @@ static void show_next(const struct node_options *options, const char *old, bool 
         (void)printf("\nNext: sudo systemctl restart ppn-node\n");
     else
         (void)printf("\nNext: %sstart ppn-node%s\n", runs ? "stop and " : "",
-                     options->config[0] != '\0' ? "" : " with --seed HOST, --token or --found");
+                     options->config[0] != '\0' ? ""
+                                                : " with --seed HOST, --token or --create-pool");
     if (options->config[0] == '\0' && options->name[0] != '\0') /* no file has stored the name */
         (void)printf("Also start it with --name %s.\n", options->name);
     if (options->found[0] == '\0' && legacy) /* the new pool does not know the old identity */
@@ -147,7 +148,7 @@ static enum ppn_error prepare(struct node_options *options, struct ppn_failure *
         options->token[0] == '\0')
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "choose how this machine joins afterwards: ppn-node --rejoin --seed HOST "
-                        "(any member), --token @FILE, or --found NAME for a new pool");
+                        "(any member), --token @FILE, or --create-pool NAME for a new pool");
     enum ppn_error error = admission_check_new_name(options->name, failure);
     /* The token is copied, because the service may be unable to read the named file. */
     if (error == PPN_OK)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/shared_kinds.h"
 
-#include "backup/credentials.h"
-#include "backup/schedule_setting.h"
-#include "backup/timeline.h"
-#include "change/annotations.h"
-#include "devices/people/people.h"
-#include "encryption/keys/new_vms.h"
 #include "node/images/image_shares.h"
+#include "node/keys/new_vms.h"
 #include "node/vms/app_counters.h"
 #include "node/vms/rented_images.h"
+#include "services/backup/create/timeline.h"
+#include "services/backup/secrets/credentials.h"
+#include "services/backup/state/schedule_setting.h"
+#include "services/change/annotations.h"
+#include "services/devices/people/people.h"
 
 #define RULES(...) &(const struct shared_rules){__VA_ARGS__}
 

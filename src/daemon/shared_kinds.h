@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "shared/core/shared_rules.h"
+#include "pool/shared/shared_rules.h"
 
 /* Every shared setting, with the rules for merging its concurrent changes. */
 extern const struct shared_kind node_shared_kinds[];

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/space.h"
 
-#include "backup/restore_cache.h"
 #include "node/images/images.h"
 #include "node/pool/flows.h"
 #include "node/vms/own_vms.h"
-#include "replica/replicas.h"
-#include "vm/host/vm_space.h"
+#include "services/backup/restore/restore_cache.h"
+#include "services/replica/replicas.h"
+#include "vm/host/space/vm_space.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_space.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/space.h"
+#include "lib/model/space.h"
 
 struct node_flows;
 

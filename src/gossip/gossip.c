@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 enum { OBSERVERS_DEFAULT = 8, BANDWIDTH_DEFAULT = 16 * 1024, BANDWIDTH_LEAST = 2048 };

@@ -31,11 +31,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/limits.h"
-#include "base/slice.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
 #include "gossip/gossip_msg.h"
 
 struct gossip;

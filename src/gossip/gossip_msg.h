@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The packets and items that gossip cores exchange, in decoded form. src/wire turns a packet into
+/* The packets and items that gossip cores exchange, in decoded form. src/pool/wire turns a packet into
  * one datagram of at most PPN_DATAGRAM_MAX bytes and back. An item is opaque there: it is stored,
  * forwarded and verified exactly as received.
  *
@@ -10,9 +10,9 @@
 
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/limits.h"
-#include "base/slice.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
+#include "lib/base/slice.h"
 
 enum gossip_packet_kind {
     GOSSIP_PING = 1, /* asks for an ACK */
@@ -64,7 +64,7 @@ enum {
     GOSSIP_ROWS_MAX = 36,
     GOSSIP_WANTS_MAX = 64,
 
-    /* Upper bounds of the encoded sizes. The core uses them to fill packets, and src/wire never
+    /* Upper bounds of the encoded sizes. The core uses them to fill packets, and src/pool/wire never
      * exceeds them. */
     GOSSIP_ENCODED_HEADER_MAX = 48, /* a packet without items and parts */
     GOSSIP_ENCODED_ITEM_OVERHEAD = 3,

@@ -23,7 +23,7 @@
  *     receive              one packet from one member
  *     gossip               one event */
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "gossip/gossip.h"
 #include "gossip/item.h"
 #include "gossip/pool.h"

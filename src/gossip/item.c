@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "gossip/item.h"
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 static const char domain[] = "ppn-gossip-item-1\n";
 _Static_assert(sizeof(domain) - 1 + PPN_HASH_SIZE + PPN_ID_SIZE == GOSSIP_TRANSCRIPT_PREFIX,

@@ -3,8 +3,8 @@
 
 /* Reads and writes the bytes of a signed item. The layout is described in gossip_msg.h. */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 #include "gossip/gossip_msg.h"
 
 /* The kinds of report that an observer makes about a member. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 /* One probe of one member. It is a series of five pings, or more where many packets are lost. The

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 /* Who observes whom. K/2 rings order all nodes by a keyed hash. On each ring, the live members next

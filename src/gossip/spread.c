@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 /* Dissemination. News waits in three queues: LIFE and REPORT items, profiles, loads. A queue only

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 /* Anti-entropy: two nodes make their views equal without sending the whole views. Every packet

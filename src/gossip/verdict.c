@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 
 /* Verdicts: which state follows from the reports about a member. Each node decides for itself. No

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
-#include "base/hash.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 #include "gossip/internal.h"
 
 /* The view of one node: its members, their states, and digests over them. The functions at the end

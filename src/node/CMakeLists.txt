@@ -1,7 +1,7 @@
 # Each part links without those below it in this file (tests/unit/layers).
 file(GLOB sources CONFIGURE_DEPENDS pool/*.c)
 ppn_library(node_pool SOURCES ${sources}
-    LINK ppn_shared_core ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_base PkgConfig::SODIUM
+    LINK ppn_shared_core ppn_admission ppn_ownership ppn_gossip ppn_input ppn_store ppn_os ppn_wire ppn_model PkgConfig::SODIUM
     PkgConfig::JANSSON)
 file(GLOB sources CONFIGURE_DEPENDS peers/*.c)
 ppn_library(node_peers SOURCES ${sources}
@@ -21,6 +21,7 @@ ppn_library(node_transfer SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS images/*.c)
 ppn_library(node_images SOURCES ${sources}
     LINK ppn_node_transfer ppn_image ppn_api)
+add_subdirectory(keys)
 file(GLOB sources CONFIGURE_DEPENDS vms/*.c)
 ppn_library(node_vms SOURCES ${sources}
     LINK ppn_node_images ppn_node_keys ppn_node_tasks ppn_vm ppn_vm_shell ppn_host)

@@ -1,1 +1,1 @@
-ppn_core(placement SOURCES failover.c fit.c lan.c rank.c text.c what_if.c LINK ppn_base)
+ppn_core(placement SOURCES failover.c fit.c lan.c rank.c text.c what_if.c LINK ppn_model)

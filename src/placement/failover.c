@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: ISC
 #include "placement/failover.h"
 
-#include "base/arch.h"
-#include "base/indirect.h"
+#include "lib/model/arch.h"
+#include "lib/model/indirect.h"
+#include "lib/model/too_old.h"
 
 enum placement_reason placement_accepts(const struct placement_node *node,
                                         struct placement_verdict *verdict)
 {
-    if (node->load->disk_failed)
+    if (ppn_is_too_old(node->profile))
+        verdict->reason = PLACEMENT_TOO_OLD;
+    else if (node->load->disk_failed)
         verdict->reason = PLACEMENT_DISK_FAILED;
     else
         verdict->reason = node->load->vms_off ? PLACEMENT_VMS_OFF : PLACEMENT_FITS;
@@ -30,8 +33,6 @@ enum placement_reason placement_failover(const struct placement_node *node,
     if ((verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max) <
         request->demand->isolation_min)
         verdict->reason = PLACEMENT_ISOLATION;
-    else if (placement_features_lacking(profile, request) != 0)
-        verdict->reason = PLACEMENT_FEATURE;
     else
         verdict->reason = node->load->battery_low ? PLACEMENT_BATTERY_LOW : start;
     return verdict->reason;

@@ -10,9 +10,6 @@
 
 #include "placement/placement.h"
 
-/* The node reports its indirect paths, and lists its replicas for GET /v1/takeovers. */
-#define PPN_FEATURE_FAILOVER_REPORTS PPN_FEATURE_ROUTERS
-
 /* Whether the node can take any VM over, even without starting it: FITS, DISK_FAILED or VMS_OFF. */
 enum placement_reason placement_accepts(const struct placement_node *node,
                                         struct placement_verdict *verdict);

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: ISC
-#include "base/arch.h"
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "base/qcow2_cache.h"
-#include "base/thin.h"
+#include "lib/model/arch.h"
+#include "lib/model/disk_layout.h"
+#include "lib/base/number.h"
+#include "lib/model/qcow2_cache.h"
+#include "lib/model/thin.h"
+#include "lib/model/too_old.h"
 #include "placement/placement.h"
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 static uint64_t add(uint64_t a, uint64_t b)
 {
@@ -35,31 +36,6 @@ static uint64_t memory_need(const struct ppn_demand *demand, uint64_t disk_bytes
 uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emulated)
 {
     return memory_need(demand, ppn_disks_total_bytes(demand), emulated);
-}
-
-void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request)
-{
-    request->features_required =
-        strcmp(spec->config.user, "root") == 0 ? PPN_FEATURE_ROOT_LOGIN : 0u;
-    request->features_required |= ppn_demand_features(&spec->config.demand);
-    /* The default copy is no demand: ppn run says if there is none. */
-    const struct ppn_protection *protection = &spec->config.protection;
-    if (protection->copy == PPN_REPLICA_ANY || protection->replica_on[0] != '\0' ||
-        protection->replica_every_s != 0 || protection->restart_elsewhere)
-        request->features_required |= PPN_FEATURE_REPLICAS;
-    if (protection->sync)
-        request->features_required |= PPN_FEATURE_SYNC;
-    if (spec->config.demand.thin)
-        request->features_required |= PPN_FEATURE_THIN;
-    /* An older node takes any other request, but serves the guest worse
-     * (docs/reference/versions.md). */
-    request->features_preferred = PPN_FEATURES_ALL;
-}
-
-ppn_feature_set placement_features_lacking(const struct ppn_profile *profile,
-                                           const struct placement_request *request)
-{
-    return (request->features_required | ppn_demand_features(request->demand)) & ~profile->features;
 }
 
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand)
@@ -98,7 +74,6 @@ bool placement_has_labels(const struct ppn_profile *profile, const struct ppn_de
     return true;
 }
 
-/* An older node ignores that a disk is thin, and reserves all of it. */
 static void measure_disk(const struct ppn_profile *profile, const struct placement_request *request,
                          struct placement_verdict *verdict)
 {
@@ -109,9 +84,7 @@ static void measure_disk(const struct ppn_profile *profile, const struct placeme
             files = add(files, demand->cds[i].bytes);
 
     uint64_t full = add(ppn_disks_total_bytes(demand), demand->disk_bytes ? 0 : demand->image_bytes);
-    uint64_t thin = (profile->features & PPN_FEATURE_THIN) != 0
-                        ? ppn_thin_need(profile->disk_total_bytes, full, request->data_bytes)
-                        : full;
+    uint64_t thin = ppn_thin_need(profile->disk_total_bytes, full, request->data_bytes);
 
     verdict->disk_full_bytes = add(full, files);
     verdict->disk_thin_bytes = add(thin, files);
@@ -242,6 +215,8 @@ static enum placement_reason judge_state(const struct placement_node *node,
     }
     if (node->profile == NULL || node->load == NULL)
         return PLACEMENT_UNKNOWN;
+    if (ppn_is_too_old(node->profile))
+        return PLACEMENT_TOO_OLD;
     enum placement_reason reason =
         (node->rights & PPN_RIGHT_HOST) != 0 ? judge_rented(node, request) : PLACEMENT_NO_HOST;
     if (reason != PLACEMENT_FITS)
@@ -275,8 +250,6 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_ISOLATION;
     if (demand->lan && (!placement_connects_lan(profile) || placement_has_unknown_router(node)))
         return PLACEMENT_CABLE;
-    if (placement_features_lacking(profile, request) != 0)
-        return PLACEMENT_FEATURE;
     if (placement_vlan_lacking(profile, request) != 0)
         return PLACEMENT_VLAN;
     if (judge_programs(node->load, demand) != PLACEMENT_FITS)

@@ -3,13 +3,12 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/vlan.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/vlan.h"
 
 bool placement_connects_lan(const struct ppn_profile *profile)
 {
-    return profile->link == PPN_LINK_CABLE ||
-           (profile->link == PPN_LINK_WIFI && (profile->features & PPN_FEATURE_WIFI_LAN) != 0);
+    return profile->link == PPN_LINK_CABLE || profile->link == PPN_LINK_WIFI;
 }
 
 bool placement_has_unknown_router(const struct placement_node *node)
@@ -73,7 +72,5 @@ const char *placement_lan_loss(const struct placement_node *nodes, size_t count,
                    : "that machine has no cable, which its VLAN needs";
     if (to->profile == NULL || placement_connects_lan(to->profile))
         return NULL;
-    return to->profile->link == PPN_LINK_WIFI
-               ? "that machine is on Wi-Fi, and needs a cable or an upgrade"
-               : "that machine has neither a cable nor Wi-Fi";
+    return "that machine has neither a cable nor Wi-Fi";
 }

@@ -17,11 +17,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/disk.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/rights.h"
-#include "base/vm.h"
+#include "lib/model/disk.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/model/rights.h"
+#include "lib/model/vm.h"
 
 /* Constants of the rules. */
 enum {
@@ -73,8 +73,7 @@ struct placement_request {
     bool only_stores;            /* it asks for a replica, which any architecture can hold */
     uint32_t asker_rights;       /* of the member that asks */
     bool own_only;               /* see placement_require_consent */
-    ppn_feature_set features_required;  /* PPN_FEATURE_*: a node without one of them does not fit */
-    ppn_feature_set features_preferred; /* a node without one of them ranks lower */
+    ppn_feature_set features_preferred; /* a node without one of these ranks lower */
     /* The size of the VM's disk, if the demand has only the space that is still needed; else 0. */
     uint64_t whole_disk_bytes;
     uint64_t data_bytes; /* what the disk holds already, which counts if it is thin */
@@ -103,6 +102,7 @@ struct placement_request {
     X(UNREACHABLE)                                                                                 \
     X(SUSPECT)                                                                                     \
     X(UNKNOWN)                                                                                     \
+    X(TOO_OLD)                                                                                     \
     X(NO_HOST)                                                                                     \
     X(RENTED)                                                                                      \
     X(NO_CONSENT)                                                                                  \
@@ -114,7 +114,6 @@ struct placement_request {
     X(KVM)                                                                                         \
     X(ISOLATION)                                                                                   \
     X(CABLE)                                                                                       \
-    X(FEATURE)                                                                                     \
     X(VLAN)                                                                                        \
     X(OVMF)                                                                                        \
     X(SWTPM)                                                                                       \
@@ -162,7 +161,7 @@ struct placement_verdict {
     uint64_t disk_full_bytes;    /* the same for a disk that is not thin */
     uint64_t disk_thin_bytes;    /* and for one that is */
     uint64_t disk_total_bytes;   /* what the request's work may take of an empty disk */
-    uint64_t disk_free_bytes;    /* and what it may take now (base/disk.h) */
+    uint64_t disk_free_bytes;    /* and what it may take now (lib/model/disk.h) */
     uint64_t disk_lack_bytes;    /* how much must be freed before it fits */
     uint32_t vcpus_free;         /* under the overcommit limit */
     uint32_t label;              /* index of the demand's label that did not match (LABEL) */
@@ -178,12 +177,6 @@ struct placement_row {
 /* The memory to reserve for a VM: its maximum plus QEMU's overhead. The sum saturates and never
  * wraps. Placement, reservations and displayed numbers all use this formula. */
 uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emulated);
-
-/* Sets the features of `request` that a node must or should have to carry out all of `spec`. */
-void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request);
-/* What the request or the VM's devices need, and the node does not have. */
-ppn_feature_set placement_features_lacking(const struct ppn_profile *profile,
-                                           const struct placement_request *request);
 
 /* Keeps a new VM off rented machines, because their providers can read it. Call it on the origin,
  * with the whole pool, unless the request allows rented machines. It has no effect if the request

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
-#include "base/hash.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 
 enum {
     SLOTS_MAX = 64,   /* room for more VMs than this does not raise the weight */

@@ -2,9 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/number.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/model/too_old.h"
 #include "placement/placement.h"
 
 enum { SIZE_TEXT = 32 };
@@ -176,13 +177,11 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
             snprintf(text, capacity, "it is behind a router that the pool does not know");
             return;
         }
-        snprintf(text, capacity, "it is not on the LAN by cable%s",
-                 profile->link == PPN_LINK_WIFI ? ", and needs an upgrade to use Wi-Fi"
-                                                : " or Wi-Fi");
+        snprintf(text, capacity, "it is not on the LAN by cable or Wi-Fi");
         return;
-    case PLACEMENT_FEATURE:
-        snprintf(text, capacity, "its version %s cannot %s; upgrade PPN on %s", profile->version,
-                 ppn_feature_text(placement_features_lacking(profile, request)), node->name);
+    case PLACEMENT_TOO_OLD:
+        snprintf(text, capacity, "its version %s is older than " PPN_OLDEST_RELEASE "; upgrade %s",
+                 profile->version, node->name);
         return;
     case PLACEMENT_VLAN:
         text_of_vlan(node, request, text, capacity);
@@ -377,12 +376,7 @@ struct ppn_advice placement_verdict_text(const struct placement_node *node,
     struct ppn_advice advice = advice_of(node, request, verdict);
     size_t used = strlen(text);
     if (would_fit_thin(request, verdict))
-        ppn_advise(text + used, capacity - used, &advice,
-                   "; use {other}, or see {next}");
-    else if (request->demand->thin &&
-             (verdict->reason == PLACEMENT_DISK || verdict->reason == PLACEMENT_DISK_TOTAL) &&
-             (node->profile->features & PPN_FEATURE_THIN) == 0)
-        snprintf(text + used, capacity - used, "; upgrade it to use thin disks");
+        ppn_advise(text + used, capacity - used, &advice, "; use {other}, or see {next}");
     return advice;
 }
 

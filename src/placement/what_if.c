@@ -5,14 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/arch.h"
-#include "base/assert.h"
-#include "base/indirect.h"
-#include "base/number.h"
-#include "base/priority.h"
-#include "base/step.h"
-#include "base/vlan.h"
-#include "base/vm_sync.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/model/arch.h"
+#include "lib/model/indirect.h"
+#include "lib/model/priority.h"
+#include "lib/model/too_old.h"
+#include "lib/model/vlan.h"
+#include "lib/model/vm_sync.h"
 #include "placement/failover.h"
 
 enum { AGE_TEXT = 32, VMS_NAMED_MAX = 4 };
@@ -213,12 +214,6 @@ static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
     return remains(c, found) && !placement_only_holds(node, demand) ? found : WHAT_IF_NOWHERE;
 }
 
-/* An older machine shrinks no guest, and starts each at its full size. */
-static bool can_shrink(const struct placement_node *node)
-{
-    return (node->profile->features & PPN_FEATURE_MIN_MEMORY) != 0;
-}
-
 static void shrink_guests(const struct loss *c, uint32_t node, struct ppn_load *load)
 {
     for (const struct what_if_vm *vm = c->pool->vms; vm < c->pool->vms + c->pool->vm_count; vm++) {
@@ -266,7 +261,6 @@ static bool has_capacity(const struct loss *c, const struct what_if_vm *last, bo
     struct placement_request request = {.demand = &last->info->config.demand,
                                         .asker_rights = last->requester_rights};
     node.load = &load;
-    shrinking &= can_shrink(&node);
     if (shrinking)
         shrink_guests(c, target, &load);
     bool competes =
@@ -459,6 +453,44 @@ static bool ports_fit(const struct loss *c, const struct what_if_vm *last)
     return used + last->ports <= PPN_PUBLICATIONS_MAX;
 }
 
+static void say_how_to_upgrade(const struct placement_node *node, struct what_if_effect *e)
+{
+    advise(e, node->profile->os_packages_day != 0 ? PPN_NEXT(UPGRADE_TO) : PPN_NEXT(ENROLL),
+           "upgrade %s: {next}", node->name);
+}
+
+/* Whether the VM is unprotected because its machine, or that of its replica, is too old. */
+static bool needs_upgrade(const struct loss *c, const struct what_if_vm *vm,
+                          struct what_if_effect *e)
+{
+    const struct placement_node *own = &c->pool->nodes[vm->node];
+    const struct placement_node *target = &c->pool->nodes[vm->replica_node];
+    const char *name = vm->info->config.name;
+    char age[AGE_TEXT];
+
+    if (ppn_is_too_old(target->profile)) {
+        e->kind = WHAT_IF_NO_CAPACITY;
+        say(e->text,
+            "%s would not be protected, because its replica is on %s, whose version of PPN is "
+            "too old",
+            name, target->name);
+        say_how_to_upgrade(target, e);
+    } else if (ppn_is_too_old(own->profile)) {
+        say(e->text,
+            "%s would not be protected, because the version of PPN on %s is too old. Its replica "
+            "on %s has data %s old",
+            name, own->name, target->name, age_text(e->data_age_ms, age));
+        if (own->state <= PLACEMENT_STATE_SUSPECT)
+            say_how_to_upgrade(own, e);
+        else
+            advise(e, PPN_NEXT(TAKEOVER, own->name),
+                   "switch %s on and upgrade it, or fail over: {next}", own->name);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 /* Whether the replica's machine could not take the VM over at all. */
 static bool is_refused(const struct loss *c, const struct what_if_vm *vm, struct what_if_effect *e)
 {
@@ -515,7 +547,7 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
     e->vm = vm->info;
     e->node = c->pool->nodes[vm->replica_node].name;
     e->data_age_ms = age_of(c, status->replica_unix_ms - vm->clock_lead_ms);
-    if (is_refused(c, vm, e))
+    if (needs_upgrade(c, vm, e) || is_refused(c, vm, e))
         return;
     say_data(c, vm, e, data);
     uint32_t target = destination(c, vm);
@@ -580,6 +612,8 @@ static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *
                "its machine is down; switch the machine on, or fail over: {next}");
     } else if (c->pool->node_count == 1) {
         advise(e, PPN_NEXT(ENROLL), "add a second machine: {next}");
+    } else if (ppn_is_too_old(c->pool->nodes[vm->node].profile)) {
+        say_how_to_upgrade(&c->pool->nodes[vm->node], e);
     } else if (vm->info->partial) {
         advise(e, PPN_NEXT_OR(PPN_STEP(UPGRADE), protect.next), "upgrade %s, then: {other}",
                c->name);
@@ -803,7 +837,7 @@ static void evaluate_vpn(struct loss *c)
         say(e->text, "phones and laptops would lose their tunnels, because no other machine in its "
                      "network can serve the VPN");
         advise(e, PPN_NEXT(ENROLL),
-               "start or upgrade a second machine of your own in that network, or add one: {next}");
+               "start a second machine of your own in that network, or add one: {next}");
     } else if (c->pool->vpn_router != NULL) {
         struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
         say(e->text, "phones and laptops may not connect, because none has reached the VPN through "

@@ -104,7 +104,7 @@ struct what_if_effect {
     struct ppn_advice advice;            /* the advice that `fix` describes */
 };
 
-/* The order in which VMs start elsewhere (base/priority.h). For qsort. */
+/* The order in which VMs start elsewhere (lib/model/priority.h). For qsort. */
 int what_if_order(const void *a, const void *b);
 
 /* Fills at most `capacity` effects, those of VMs first. Returns how many there are. */

@@ -2,7 +2,7 @@ find_library(WSLAY_LIBRARY wslay REQUIRED) # Debian has no pkg-config file for i
 
 ppn_core(web SOURCES core/web_commands.c core/web_gate.c core/web_import_table.c core/web_reply.c core/web_route.c
     LINK ppn_api_words PkgConfig::SODIUM)
-ppn_library(web_arguments SOURCES web_arguments.c LINK ppn_web ppn_base PkgConfig::JANSSON)
+ppn_library(web_arguments SOURCES web_arguments.c LINK ppn_web ppn_model PkgConfig::JANSSON)
 ppn_library(web_server
     SOURCES web_command.c web_console.c web_devices.c web_exchange.c web_files.c web_imports.c web_owner.c web_ppn.c
             web_relay.c web_server.c web_session.c web_tls.c

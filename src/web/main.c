@@ -3,13 +3,13 @@
 /* ppn-web serves the web UI. `ppn web` starts it for the owner, ppn-node for devices, and it starts
  * itself for each command. See docs/internals/web.md. */
 
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "os/os_options.h"
-#include "os/os_process.h"
+#include "lib/os/os_process.h"
 #include "web/web_command.h"
 #include "web/web_devices.h"
 #include "web/web_owner.h"
@@ -34,7 +34,7 @@ static bool read_options(int argc, char **argv, struct web_server *server, struc
                                           {"address", required_argument, NULL, 'a'},
                                           {"tls", no_argument, NULL, 't'},
                                           {NULL, 0, NULL, 0}};
-    for (int letter; (letter = os_getopt("ppn-web", argc, argv, "", known, NULL)) != -1;) {
+    for (int letter; (letter = getopt_long(argc, argv, "", known, NULL)) != -1;) {
         if (letter == '?')
             return false;
         if (letter == 's')
@@ -65,9 +65,8 @@ static const char *find_root(void)
     return path;
 }
 
-static void on_signal(void *context, int number)
+static void on_signal(void *context, int)
 {
-    (void)number;
     os_loop_stop(context);
 }
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "base/text.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/base/text.h"
+#include "lib/input/text.h"
 
 enum { ID_DIGITS = 64 };
 

@@ -7,7 +7,7 @@
 #include <jansson.h>
 #include <stddef.h>
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "web/core/web_commands.h"
 
 enum { WEB_SETTINGS_MAX = 32, WEB_ARGUMENTS_MAX = 16 + WEB_SETTINGS_MAX, WEB_FIELD_MAX = 2048 };

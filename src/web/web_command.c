@@ -15,14 +15,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
-#include "base/name.h"
-#include "base/text.h"
-#include "input/secret.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/name.h"
+#include "lib/base/text.h"
+#include "lib/input/secret.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
+#include "lib/unpack/scratch_file.h"
 #include "web/web_ppn.h"
 
 enum { BLOCK_SIZE = 128 * 1024, PASSWORD_MAX = 256, REQUEST_HEAD_MAX = 256, MIB = 1024 * 1024 };
@@ -286,9 +286,8 @@ static json_t *run_ppn(const char *name, json_t *fields)
 }
 
 /* Ignores a signal. An empty handler is used because ppn would inherit SIG_IGN. */
-static void ignore_signal(int number)
+static void ignore_signal(int)
 {
-    (void)number;
 }
 
 /* An app's setup takes many minutes, during which a phone may go to sleep or a tab may be closed.
@@ -329,9 +328,8 @@ static json_t *command(const struct web_command_call *call)
 
 /* If ppn-web dies, only this process gets a signal. It therefore ends the rest of its process
  * group. */
-static void end_group(int number)
+static void end_group(int)
 {
-    (void)number;
     (void)signal(SIGTERM, SIG_DFL);
     (void)kill(-getpid(), SIGTERM);
     _exit(EXIT_FAILURE);
@@ -343,7 +341,7 @@ int web_command_run(const struct web_command_call *call)
         ppn_begins(call->target, UPLOADS) || ppn_begins(call->target, WEB_IMPORTS_PATH);
     (void)signal(SIGTERM, end_group);
     (void)signal(SIGPIPE, end_group);
-    if ((!is_upload && strncmp(call->target, WEB_COMMANDS_PATH, strlen(WEB_COMMANDS_PATH)) != 0) ||
+    if ((!is_upload && !ppn_begins(call->target, WEB_COMMANDS_PATH)) ||
         fcntl(WEB_COMMAND_FD, F_SETFL, 0) != 0 || fcntl(WEB_COMMAND_FD, F_SETFD, FD_CLOEXEC) != 0 ||
         setenv("PPN_SOCKET", call->socket_path, 1) != 0 ||
         setenv("PPN_ACTOR", call->actor, 1) != 0 || setenv("PPN_PROGRESS", "json", 1) != 0 ||

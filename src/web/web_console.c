@@ -9,7 +9,7 @@
 #include <string.h>
 #include <wslay/wslay.h>
 
-#include "os/os_stream.h"
+#include "lib/os/os_stream.h"
 #include "web/core/web_reply.h"
 
 enum {
@@ -55,12 +55,11 @@ void web_console_close(struct web_console *console)
 
 /* ---- frames ---- */
 
-static ssize_t receive_bytes(wslay_event_context_ptr frames, uint8_t *bytes, size_t capacity,
-                             int flags, void *context)
+static ssize_t receive_bytes(wslay_event_context_ptr frames, uint8_t *bytes, size_t capacity, int,
+                             void *context)
 {
     struct web_console *console = context;
     size_t size = console->input.size < capacity ? console->input.size : capacity;
-    (void)flags;
     if (size == 0) {
         wslay_event_set_error(frames, WSLAY_ERR_WOULDBLOCK);
         return -1;
@@ -70,11 +69,10 @@ static ssize_t receive_bytes(wslay_event_context_ptr frames, uint8_t *bytes, siz
     return (ssize_t)size;
 }
 
-static ssize_t send_bytes(wslay_event_context_ptr frames, const uint8_t *bytes, size_t size,
-                          int flags, void *context)
+static ssize_t send_bytes(wslay_event_context_ptr frames, const uint8_t *bytes, size_t size, int,
+                          void *context)
 {
     struct web_console *console = context;
-    (void)flags;
     enum ppn_error error = os_stream_write(console->browser, ppn_slice(bytes, size));
     if (error == PPN_OK)
         return (ssize_t)size;
@@ -83,11 +81,10 @@ static ssize_t send_bytes(wslay_event_context_ptr frames, const uint8_t *bytes, 
     return -1;
 }
 
-static void on_frame(wslay_event_context_ptr frames,
+static void on_frame(wslay_event_context_ptr,
                      const struct wslay_event_on_frame_recv_start_arg *frame, void *context)
 {
     struct web_console *console = context;
-    (void)frames;
     console->in_data_frame = !wslay_is_ctrl_frame(frame->opcode);
 }
 
@@ -97,11 +94,10 @@ static void pass_on(struct web_console *console, struct os_stream *to, struct pp
     console->failed = console->failed || (error != PPN_OK && error != PPN_ERROR_CLOSED);
 }
 
-static void on_payload(wslay_event_context_ptr frames,
+static void on_payload(wslay_event_context_ptr,
                        const struct wslay_event_on_frame_recv_chunk_arg *chunk, void *context)
 {
     struct web_console *console = context;
-    (void)frames;
     if (console->in_data_frame)
         pass_on(console, console->daemon, ppn_slice(chunk->data, chunk->data_length));
 }
@@ -168,11 +164,9 @@ static size_t on_browser_read(void *context, struct ppn_slice bytes)
     return bytes.size;
 }
 
-static void on_browser_close(void *context, enum ppn_error reason, const char *text)
+static void on_browser_close(void *context, enum ppn_error, const char *)
 {
     struct web_console *console = context;
-    (void)reason;
-    (void)text;
     console->browser = NULL;
     web_console_close(console);
 }
@@ -186,7 +180,7 @@ static void end_of_daemon(struct web_console *console, enum ppn_error reason)
     if (console->frames == NULL)
         return;
 
-    json_t *refusal = json_loadb(console->refusal, console->refusal_size, 0, NULL);
+    json_auto_t *refusal = json_loadb(console->refusal, console->refusal_size, 0, NULL);
     const char *message =
         json_string_value(json_object_get(json_object_get(refusal, "error"), "message"));
     /* A close frame would overtake queued messages, but reading is paused long before any message
@@ -195,7 +189,6 @@ static void end_of_daemon(struct web_console *console, enum ppn_error reason)
         (void)wslay_event_queue_close(console->frames, WSLAY_CODE_NORMAL_CLOSURE, NULL, 0);
     else
         queue_refusal(console, message != NULL ? message : web_no_daemon(reason).text);
-    json_decref(refusal);
 }
 
 static size_t on_daemon_read(void *context, struct ppn_slice bytes)
@@ -221,10 +214,9 @@ static size_t on_daemon_read(void *context, struct ppn_slice bytes)
     return bytes.size;
 }
 
-static void on_daemon_close(void *context, enum ppn_error reason, const char *text)
+static void on_daemon_close(void *context, enum ppn_error reason, const char *)
 {
     struct web_console *console = context;
-    (void)text;
     console->daemon = NULL;
     end_of_daemon(console, reason);
     settle(console);
@@ -254,9 +246,8 @@ static void ask_daemon(struct web_console *console)
 
 /* ---- the handshake ---- */
 
-static void on_upgrade(void *context, struct MHD_Connection *http, void *request_context,
-                       const char *extra, size_t extra_size, MHD_socket fd,
-                       struct MHD_UpgradeResponseHandle *upgrade)
+static void on_upgrade(void *context, struct MHD_Connection *, void *, const char *,
+                       size_t extra_size, MHD_socket fd, struct MHD_UpgradeResponseHandle *upgrade)
 {
     static const struct os_stream_handler handler = {
         .on_read = on_browser_read, .on_drain = settle, .on_close = on_browser_close};
@@ -270,9 +261,6 @@ static void on_upgrade(void *context, struct MHD_Connection *http, void *request
     const struct os_stream_config config = {
         .handler = &handler, .context = console, .write_max = WEB_CONSOLE_QUEUE_MAX};
     struct ppn_failure failure;
-    (void)http;
-    (void)request_context;
-    (void)extra;
     if (console == NULL) {
         (void)MHD_upgrade_action(upgrade, MHD_UPGRADE_ACTION_CLOSE);
         return;

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "os/os_address.h"
-#include "os/os_stream.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_stream.h"
 #include "web/web_server.h"
 
 struct devices {
@@ -19,9 +19,9 @@ struct devices {
 static bool read_device(const json_t *row, struct web_visitor *device)
 {
     const json_t *addresses = json_object_get(row, "addresses");
-    *device = (struct web_visitor){.needs_tls = json_is_true(json_object_get(row, "needs_tls"))};
+    *device = (struct web_visitor){.needs_tls = ppn_json_flag(row, "needs_tls")};
     for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OWNER; right++) {
-        if (strcmp(ppn_json_text(row, "right"), web_right_name(right)) == 0)
+        if (ppn_json_is(row, "right", web_right_name(right)))
             device->right = right;
     }
     for (size_t i = 0; i < json_array_size(addresses); i++) {
@@ -73,11 +73,9 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     return used;
 }
 
-static void on_close(void *context, enum ppn_error reason, const char *text)
+static void on_close(void *context, enum ppn_error, const char *)
 {
     struct devices *devices = context;
-    (void)reason;
-    (void)text;
     devices->server->table = NULL;
     os_loop_stop(devices->server->loop);
 }

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/advice_json.h"
-#include "base/assert.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/assert.h"
 
 enum { POLICY_MAX = 512 };
 
@@ -18,11 +18,10 @@ const char *web_header(const struct web_exchange *exchange, const char *name)
 }
 
 /* A suspended connection became readable: it was closed, or it has bytes to read later. */
-static void on_hang_up(void *context, unsigned ready)
+static void on_hang_up(void *context, unsigned)
 {
     struct web_exchange *exchange = context;
     char byte;
-    (void)ready;
     ssize_t size = recv(exchange->connection->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;

@@ -6,8 +6,8 @@
 #include <jansson.h>
 #include <microhttpd.h>
 
-#include "base/facts.h"
-#include "os/os_loop.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_loop.h"
 #include "web/core/web_gate.h"
 
 enum {

@@ -7,8 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/text.h"
-#include "os/os_stream.h"
+#include "lib/os/os_stream.h"
 #include "web/core/web_import_table.h"
 #include "web/web_command.h"
 #include "web/web_ppn.h"
@@ -94,11 +93,9 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     return (size_t)(at - bytes.data);
 }
 
-static void on_close(void *context, enum ppn_error reason, const char *text)
+static void on_close(void *context, enum ppn_error, const char *)
 {
     struct import *import = context;
-    (void)reason;
-    (void)text;
 
     import->stream = NULL;
     if (import->row->state == WEB_IMPORT_RUNNING)
@@ -108,10 +105,9 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     release(import);
 }
 
-static void on_child_exit(void *context, const struct os_child_result *result)
+static void on_child_exit(void *context, const struct os_child_result *)
 {
     struct import *import = context;
-    (void)result;
     import->child = NULL;
 }
 

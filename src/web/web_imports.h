@@ -5,7 +5,7 @@
  * a child process (web_command.h), which also runs the attempts. Ending that process frees the
  * upload, so the loop never waits for the disk. */
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 #include "web/web_exchange.h"
 
 /* Returns NULL if memory runs out. */

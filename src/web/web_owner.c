@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "base/id.h"
-#include "os/os_child.h"
-#include "os/os_clock.h"
-#include "os/os_stream.h"
+#include "lib/base/id.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_stream.h"
 #include "web/web_files.h"
 #include "web/web_server.h"
 #include "web/web_session.h"
@@ -80,11 +80,10 @@ static void watch_input(void *context)
     os_io_want(&owner->input, OS_READABLE);
 }
 
-static void on_input(void *context, unsigned ready)
+static void on_input(void *context, unsigned)
 {
     char typed[INPUT_MAX];
     struct owner *owner = context;
-    (void)ready;
     ssize_t size = read(STDIN_FILENO, typed, sizeof(typed));
     bool again = size < 0 && (errno == EIO || errno == EINTR || errno == EAGAIN);
     if (size > 0 && memchr(typed, '\n', (size_t)size) != NULL)

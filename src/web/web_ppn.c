@@ -10,10 +10,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
-#include "base/slice.h"
-#include "os/os_child.h"
-#include "os/os_process.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/slice.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_process.h"
 #include "web/web_command.h"
 
 enum { STDERR_MAX = 4096, EXIT_PROBLEMS = 8 /* ppn doctor has run, and found problems */ };

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "web/web_arguments.h"
 
 /* Sends one line to the web UI, and takes ownership of it. */

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "api/api_internal.h"
-#include "os/os_child.h"
-#include "os/os_process.h"
-#include "os/os_stream.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_stream.h"
 #include "web/core/web_reply.h"
 #include "web/web_command.h"
 #include "web/web_imports.h"
@@ -49,10 +49,9 @@ static void on_drain(void *context)
     web_resume(relay->exchange);
 }
 
-static void on_close(void *context, enum ppn_error reason, const char *text)
+static void on_close(void *context, enum ppn_error reason, const char *)
 {
     struct web_relay *relay = context;
-    (void)text;
     relay->stream = NULL;
     relay->reason = reason;
     web_reply_end(&relay->reply);
@@ -83,10 +82,9 @@ static enum ppn_error ask_daemon(struct web_relay *relay, const struct os_stream
     return error == PPN_ERROR_CLOSED ? PPN_OK : error;
 }
 
-static void on_child_exit(void *context, const struct os_child_result *result)
+static void on_child_exit(void *context, const struct os_child_result *)
 {
     struct web_relay *relay = context;
-    (void)result;
     relay->child = NULL;
 }
 
@@ -192,11 +190,11 @@ size_t web_relay_write(struct web_relay *relay, struct ppn_slice bytes)
     return size;
 }
 
-static ssize_t read_body(void *context, uint64_t position, char *bytes, size_t capacity)
+static ssize_t read_body(void *context, [[maybe_unused]] uint64_t position, char *bytes,
+                         size_t capacity)
 {
     struct web_exchange *exchange = context;
     struct web_relay *relay = exchange->relay;
-    (void)position;
     if (exchange->gone)
         return MHD_CONTENT_READER_END_WITH_ERROR;
     size_t size = api_queue_take(&relay->queue, (uint8_t *)bytes, capacity);

@@ -5,7 +5,7 @@
  * Whichever side is slower sets the pace: at most WEB_RELAY_QUEUE_MAX bytes wait in each direction.
  * None of the browser's headers is forwarded. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "web/web_exchange.h"
 
 enum { WEB_RELAY_QUEUE_MAX = 128 * 1024 };

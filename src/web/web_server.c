@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "api/api_server.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "os/os_address.h"
-#include "os/os_clock.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_stream.h"
 #include "web/web_command.h"
 #include "web/web_console.h"
 #include "web/web_files.h"
@@ -43,9 +43,8 @@ static void turn(void *context)
         os_timer_after(&server->timer, ppn_ms((int64_t)ms));
 }
 
-static void on_ready(void *context, unsigned ready)
+static void on_ready(void *context, unsigned)
 {
-    (void)ready;
     turn(context);
 }
 
@@ -116,7 +115,7 @@ static void report_tls(const struct web_server *server, const struct web_visitor
         (void)!os_stream_write(server->table, ppn_slice(line, (size_t)size));
 }
 
-/* The ppn of 0.5.0 and 0.6.0 sends an Origin, and must not be taken for a browser. Some browsers
+/* The ppn of 0.6.0 sends an Origin, and must not be taken for a browser. Some browsers
  * let a script set User-Agent, but none lets it remove Accept-Encoding. */
 static bool is_from_ppn(const struct web_exchange *exchange)
 {
@@ -191,15 +190,11 @@ static enum MHD_Result answer(struct web_exchange *exchange)
     PPN_UNREACHABLE();
 }
 
-static enum MHD_Result on_access(void *context, struct MHD_Connection *http, const char *url,
-                                 const char *method, const char *version, const char *upload,
-                                 size_t *upload_size, void **request_context)
+static enum MHD_Result on_access(void *, struct MHD_Connection *, const char *, const char *method,
+                                 const char *, const char *upload, size_t *upload_size,
+                                 void **request_context)
 {
     struct web_exchange *exchange = *request_context;
-    (void)context;
-    (void)http;
-    (void)url;
-    (void)version;
     if (exchange == NULL || exchange->gone)
         return MHD_NO;
     if (exchange->method == NULL) {
@@ -251,11 +246,9 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     return exchange;
 }
 
-static void on_completed(void *context, struct MHD_Connection *http, void **request_context,
-                         enum MHD_RequestTerminationCode reason)
+static void on_completed(void *, struct MHD_Connection *http, void **request_context,
+                         enum MHD_RequestTerminationCode)
 {
-    (void)context;
-    (void)reason;
     if (*request_context != NULL)
         drop_exchange(connection_of(http));
     *request_context = NULL;
@@ -275,11 +268,10 @@ static uint64_t serial_of(struct web_server *server, const struct sockaddr *addr
     return account != NULL ? account->serial : 0;
 }
 
-static enum MHD_Result on_accept(void *context, const struct sockaddr *address, socklen_t size)
+static enum MHD_Result on_accept(void *context, const struct sockaddr *address, socklen_t)
 {
     struct ppn_endpoint from;
     uint64_t serial = serial_of(context, address, &from);
-    (void)size;
     return serial != 0 && !is_over(context, serial, NULL, WEB_CONNECTIONS_MAX,
                                    WEB_CONNECTIONS_EACH_MAX - 1)
                ? MHD_YES

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/id.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
+#include "lib/base/id.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
 
 enum { ROW_MAX = 256, FIELD_MAX = 16 };
 

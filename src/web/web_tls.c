@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_address.h"
-#include "os/os_stream.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_stream.h"
 
 enum { BACK_OFF_MS = 200 };
 
@@ -107,10 +107,9 @@ static bool carry_down(struct connection *connection)
     return can_continue(connection, result);
 }
 
-static void carry(void *context, unsigned ready)
+static void carry(void *context, unsigned)
 {
     struct connection *connection = context;
-    (void)ready;
     connection->tcp_wanted = 0;
     if (!carry_up(connection) || !carry_down(connection)) {
         drop(connection);
@@ -175,12 +174,11 @@ static void resume_accepting(void *context)
     os_io_want(&tls->io, OS_READABLE);
 }
 
-static void on_listener(void *context, unsigned ready)
+static void on_listener(void *context, unsigned)
 {
     struct web_tls *tls = context;
     struct sockaddr_storage address = {0};
     socklen_t size = sizeof(address);
-    (void)ready;
     int tcp = accept4(tls->config.listener, (struct sockaddr *)&address, &size,
                       SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (tcp < 0 && errno != EAGAIN) { /* Without free descriptors the loop would spin. */

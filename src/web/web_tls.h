@@ -7,7 +7,7 @@
 
 #include <sys/socket.h>
 
-#include "os/os_loop.h"
+#include "lib/os/os_loop.h"
 
 struct web_tls;
 

@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/retry.h"
-#include "os/os_child.h"
-#include "os/os_loop.h"
-#include "os/os_port.h"
-#include "os/os_socket.h"
-#include "os/os_supervisor.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/retry.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_port.h"
+#include "lib/os/os_socket.h"
+#include "lib/os/os_supervisor.h"
 #include "wg/device_internal.h"
 #include "wg/device_reader.h"
 

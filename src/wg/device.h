@@ -27,7 +27,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "wg/wg.h"
 
 struct os_loop;

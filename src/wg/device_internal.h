@@ -5,10 +5,10 @@
  * the output of the tools. device_system.c has the operations on the system that need no
  * callback. */
 
-#include "base/slice.h"
-#include "base/time.h"
-#include "os/os_child.h"
-#include "os/os_supervisor.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_supervisor.h"
 #include "wg/device.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 
 enum {
     IPV4_BITS = 96, /* before an IPv4 address in the form ::ffff:a.b.c.d */

@@ -5,7 +5,7 @@
  * are described at https://www.wireguard.com/xplatform/ and in the kernel's headers. Fields that
  * PPN does not use are skipped. Pure. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "wg/wg.h"
 
 /* Begin with a zeroed list whose `now` is set, and free `peers` at the end. */

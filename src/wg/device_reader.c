@@ -10,10 +10,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_stream.h"
 #include "wg/device_internal.h"
 
 enum { TIMEOUT_S = 10, DATAGRAM_MAX = 32 * 1024 }; /* the kernel's limit for a part of a list */
@@ -105,10 +105,9 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     return bytes.size;
 }
 
-static void on_close(void *context, enum ppn_error reason, const char *text)
+static void on_close(void *context, enum ppn_error reason, const char *)
 {
     struct wg_reader *reader = context;
-    (void)text;
     reader->stream = NULL;
     if (reader->reading)
         end_read(reader, reason);

@@ -5,7 +5,7 @@
  * happens every two seconds, so starting `wg show` for it would be a quarter of an idle node's CPU
  * time. */
 
-#include "os/os_loop.h"
+#include "lib/os/os_loop.h"
 #include "wg/device.h"
 #include "wg/device_peers.h"
 

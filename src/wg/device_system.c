@@ -4,13 +4,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_lab.h"
-#include "os/os_net.h"
-#include "os/os_process.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_lab.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_process.h"
 #include "wg/device_internal.h"
 
 void wg_socket_path(const char *interface, char path[static WG_PATH_MAX])

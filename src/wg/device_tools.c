@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "os/os_address.h"
-#include "os/os_child.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_child.h"
 #include "wg/device_internal.h"
 
 enum { IPV4_BITS = 96 }; /* before an IPv4 address in the form ::ffff:a.b.c.d */

@@ -20,9 +20,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
-#include "os/os_clock.h"
-#include "os/os_process.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_process.h"
 
 enum { PARENT_GONE = SIGUSR1, EXIT_USAGE = 2, EXIT_CANNOT = 126, GRACE_MAX_MS = 60000 };
 

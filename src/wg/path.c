@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "wg/path_internal.h"
 
 enum {
@@ -11,29 +11,6 @@ enum {
     GRACE_MS = 200,
     KEEPALIVES_BYTES = 64 /* two keepalives of WireGuard do not count as traffic */
 };
-
-/* A peer may name a relay's endpoint as its own, so two candidates can have the same one. A proven
- * one counts first, then the better class. */
-const struct path_candidate *path_current(const struct path *path)
-{
-    const struct path_candidate *found = NULL;
-    for (size_t i = 0; path->has_current && i < path->candidate_count; i++) {
-        const struct path_candidate *candidate = &path->candidates[i];
-        if (candidate->endpoint.port == 0 ||
-            !ppn_endpoint_equal(&candidate->endpoint, &path->current))
-            continue;
-        if (found == NULL || candidate->proven > found->proven ||
-            (candidate->proven == found->proven && candidate->class < found->class))
-            found = candidate;
-    }
-    return found;
-}
-
-struct path_candidate *path_used(struct path *path)
-{
-    const struct path_candidate *used = path_current(path);
-    return used == NULL ? NULL : &path->candidates[used - path->candidates];
-}
 
 void path_init(struct path *path, struct ppn_instant now, uint64_t seed)
 {
@@ -44,6 +21,7 @@ void path_init(struct path *path, struct ppn_instant now, uint64_t seed)
     path->probe_request_every = ppn_ms(PATH_PROBE_REQUEST_MS);
     path->keepalive = ppn_ms(PATH_KEEPALIVE_MS);
     path->choose_at = PPN_NEVER;
+    path_end_quiet(path, now);
 }
 
 void path_emit(struct path_updates *updates, const struct path_update *update)
@@ -52,26 +30,7 @@ void path_emit(struct path_updates *updates, const struct path_update *update)
     updates->list[updates->count++] = *update;
 }
 
-/* Packets were sent within the last minute, or no path is proven. */
-static bool path_needed(const struct path *path, struct ppn_instant now)
-{
-    const struct path_candidate *used = path_current(path);
-    return used == NULL || !used->proven ||
-           ppn_before(now, ppn_after(path->traffic_until, ppn_ms(PATH_NEEDED_MS)));
-}
-
 /* ---- requests ---- */
-
-/* How long to wait for an answer. */
-static struct ppn_duration path_timeout(const struct path_candidate *candidate)
-{
-    if (candidate->answered == 0)
-        return ppn_ms(PATH_TIMEOUT_MS);
-    struct ppn_duration wait = ppn_ns(2 * candidate->rtt.ns + ppn_ms(PATH_TIMEOUT_ADD_MS).ns);
-    if (wait.ns < ppn_ms(PATH_TIMEOUT_MIN_MS).ns)
-        return ppn_ms(PATH_TIMEOUT_MIN_MS);
-    return path_shorter(wait, ppn_ms(PATH_TIMEOUT_MAX_MS));
-}
 
 void path_request_sent(struct path *path, struct path_request *request,
                        const struct path_candidate *candidate, struct ppn_instant now)
@@ -168,11 +127,8 @@ static void take_wireguard(struct path *path, struct ppn_instant now,
     bool sent = event->wireguard.tx_bytes > path->tx_bytes + KEEPALIVES_BYTES;
     bool came = event->wireguard.rx_bytes > path->rx_bytes + KEEPALIVES_BYTES;
     bool needed = path_needed(path, now);
-    uint64_t bytes = (sent ? event->wireguard.tx_bytes - path->tx_bytes : 0) +
-                     (came ? event->wireguard.rx_bytes - path->rx_bytes : 0);
-    int64_t since_ms = ppn_to_ms(ppn_between(path->looked_at, now));
-    if (bytes * 1000 > (uint64_t)since_ms * PATH_BUSY_BYTES_S)
-        path->busy_until = ppn_after(now, ppn_ms(PATH_TRAFFIC_MS));
+    path_take_bytes(path, now, sent ? event->wireguard.tx_bytes - path->tx_bytes : 0,
+                    came ? event->wireguard.rx_bytes - path->rx_bytes : 0);
     path->looked_at = now;
     path->tx_bytes = event->wireguard.tx_bytes;
     path->rx_bytes = event->wireguard.rx_bytes;
@@ -185,19 +141,20 @@ static void take_wireguard(struct path *path, struct ppn_instant now,
         wake(path, now, false);
     if (event->wireguard.has_endpoint &&
         (!path->has_current || !ppn_endpoint_equal(&path->current, &event->wireguard.endpoint))) {
+        /* The latest gossip may have taken the new path, so it says nothing about the old one. */
+        path_end_quiet(path, now);
+        path_advance_pings(path, now);
         (void)path_heard_candidate(path, &event->wireguard.endpoint, now);
         path->has_current = true;
         path->current = event->wireguard.endpoint;
         path->since = now;
     }
-    struct path_candidate *candidate = path_used(path);
-    if (candidate != NULL && candidate->proven && !candidate->ping.waiting)
-        candidate->ping.at = ppn_earlier(
-            candidate->ping.at, ppn_after(candidate->proven_at, path_pace(path, candidate, now)));
+    path_advance_pings(path, now);
 }
 
 static void take_probe_request(struct path *path, struct ppn_instant now, bool moved)
 {
+    path_end_quiet(path, now);
     for (size_t i = 0; i < path->candidate_count; i++) {
         struct path_candidate *candidate = &path->candidates[i];
         if (!candidate->proven)
@@ -221,6 +178,7 @@ static void take_network_change(struct path *path, struct ppn_instant now)
             candidate->ping.at = PPN_NEVER;
         path_mtu_init(&candidate->mtu);
     }
+    path_end_quiet(path, now);
     probe_all(path, now);
     path->moved = true;
     path->keepalive = ppn_ms(PATH_KEEPALIVE_MS);
@@ -259,6 +217,8 @@ static void missed_ping(struct path *path, struct path_candidate *candidate, str
     bool lost = candidate->proven;
     candidate->proven = false;
     candidate->ping.at = ppn_after(now, retry_after(candidate->misses));
+    if (used)
+        path_end_quiet(path, now);
     if (!used || !lost)
         return;
     path->probe_request_every = ppn_ms(PATH_PROBE_REQUEST_MS);
@@ -416,6 +376,7 @@ static void choose(struct path *path, struct ppn_instant now, struct path_update
     path->current = best->endpoint;
     path->has_current = true;
     path->since = now;
+    path_end_quiet(path, now);
     /* The peer's WireGuard learns our new endpoint from the probe request. */
     path->switched = true;
     path->probe_request_at = ppn_after(now, ppn_ms(PATH_PROBE_REQUEST_SOON_MS));
@@ -525,6 +486,11 @@ enum ppn_error path_step(struct path *path, struct ppn_instant now, const struct
         if (candidate != NULL && !candidate->proven && !candidate->ping.waiting &&
             (!path_mailbox_class(candidate->class) || candidate->bound))
             candidate->ping.at = now;
+        if (candidate == path_used(path) && candidate != NULL)
+            path_take_gossip(path, now, PATH_GOSSIP_PING_RECEIVED);
+        break;
+    case PATH_GOSSIP:
+        path_take_gossip(path, now, event->gossip);
         break;
     case PATH_WIREGUARD:
         take_wireguard(path, now, event);

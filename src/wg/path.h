@@ -4,7 +4,7 @@
 /* Finds the best path to one peer. A pure core: a node has one `struct path` for each peer.
  *
  * A candidate is an endpoint that may lead to the peer: one of the peer's own, or its mailbox at a
- * relay. The core sends pings to the candidates (wire/path.h). When the peer answers, the path is
+ * relay. The core sends pings to the candidates (pool/wire/path.h). When the peer answers, the path is
  * proven. The core gives WireGuard the best proven path. If there is none, WireGuard itself tries
  * the peer's endpoints in turn (path_next_endpoint). Both use the same ranking.
  *
@@ -17,6 +17,9 @@
  * get pings only if packets were sent in the last minute, or if no path is proven. So a peer that
  * this node does not talk to costs almost nothing.
  *
+ * A path is quiet while it carries little traffic and has not changed for a minute. Then gossip and
+ * the peer's pings take the place of most pings (path_quiet.c).
+ *
  * When this node's addresses change, or the machine wakes up, no path counts as proven any more.
  * The core pings all candidates at once and asks the peer to do the same. */
 
@@ -24,10 +27,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/random.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/random.h"
+#include "lib/base/time.h"
+#include "lib/model/facts.h"
 
 enum {
     PATH_RELAYS_MAX = 4,
@@ -55,6 +58,10 @@ enum {
     PATH_BUSY_BYTES_S = 500,
     /* On other proven paths, and between two BINDs. A bind lives three times as long. */
     PATH_PING_SPARE_MS = 15000,
+
+    PATH_QUIET_AFTER_MS = 60000,  /* from a change of the path until it can be quiet */
+    PATH_QUIET_PING_MS = 300000,  /* the longest time between two pings on a quiet path */
+    PATH_QUIET_CHECK_MS = 600000, /* between checks of its MTU, and of spare paths through relays */
 
     PATH_TRAFFIC_MS = 5000, /* the path counts as active this long after the last packet */
     PATH_NEEDED_MS = 60000, /* other candidates get pings for this long after that */
@@ -123,8 +130,11 @@ enum path_event_kind {
     PATH_HEARD,           /* the peer sent a valid PING from `from` */
     PATH_WIREGUARD,       /* the endpoint and the counters that WireGuard has for the peer */
     PATH_PROBE_REQUESTED, /* the peer sent a probe request */
-    PATH_NETWORK_CHANGED  /* own addresses or default route changed, or the machine slept */
+    PATH_NETWORK_CHANGED, /* own addresses or default route changed, or the machine slept */
+    PATH_GOSSIP           /* a gossip probe went through WireGuard */
 };
+
+enum path_gossip { PATH_GOSSIP_PING_SENT, PATH_GOSSIP_PING_RECEIVED, PATH_GOSSIP_ACK_RECEIVED };
 
 /* Arrays are borrowed for the call. */
 struct path_event {
@@ -135,9 +145,11 @@ struct path_event {
     struct ppn_endpoint observed; /* PONG: our address and port as the peer sees them */
     uint8_t missed;               /* PONG: the peer's last pings to us that got no answer */
     bool moved;                   /* PROBE_REQUESTED: the peer's addresses changed */
+    enum path_gossip gossip;      /* GOSSIP */
     struct {
         size_t count;
         const struct path_endpoint *list;
+        bool behind_nat; /* this node has no address that others can call */
     } candidates;
     struct {
         bool has_endpoint;
@@ -197,6 +209,7 @@ struct path_candidate {
     struct path_request ping;
     bool proven;
     struct ppn_instant proven_at; /* last answer */
+    struct ppn_instant heard_at;  /* the same, or a later sign of life on a quiet path */
     struct ppn_duration rtt;      /* smoothed as in RFC 6298 section 2 */
     uint32_t misses;              /* in a row */
     uint64_t asked, answered;
@@ -204,6 +217,17 @@ struct path_candidate {
     uint32_t outcome_count;       /* up to 64, counted from the first answer on */
     struct ppn_endpoint observed; /* our address and port as the peer sees them */
     struct path_mtu mtu;
+};
+
+/* What the path in use has carried apart from this node's pings, see path_quiet.c. */
+struct path_quiet {
+    struct ppn_instant from;         /* the path cannot be quiet before this time */
+    struct ppn_instant answered_at;  /* the last gossip ACK */
+    struct ppn_instant requested_at; /* the peer's last ping or gossip PING */
+    bool repeated;                   /* since the last answer, the peer has repeated a request */
+    bool doubts_mtu;                 /* since the last MTU check, a large packet had no answer */
+    uint64_t burst_bytes;            /* since the traffic rose above PATH_BUSY_BYTES_S */
+    struct ppn_instant overdue_at; /* when a gossip ACK should have come; PPN_NEVER: none is due */
 };
 
 /* Fields belong to the core. */
@@ -218,6 +242,8 @@ struct path {
     bool unanswered; /* between the last two WIREGUARD events packets were sent and none came */
     struct ppn_instant looked_at, sent_at, traffic_until, busy_until, probe_request_at, choose_at;
     struct ppn_duration probe_request_every, keepalive;
+    struct path_quiet quiet;
+    bool behind_nat;
     bool switched; /* the endpoint changed, and no probe request was sent since */
     bool moved;    /* our addresses changed, and the peer does not know it yet */
 };

@@ -1,22 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "wg/path_internal.h"
 
 enum { STALE_MAX = 3, LEARN_GAP_MIN_MS = 2000 };
-
-struct ppn_duration path_pace(const struct path *path, const struct path_candidate *candidate,
-                              struct ppn_instant now)
-{
-    if (candidate != path_current(path))
-        return ppn_ms(PATH_PING_SPARE_MS);
-    if (ppn_before(now, path->traffic_until))
-        return ppn_ms(path->unanswered                    ? PATH_PING_UNANSWERED_MS
-                      : ppn_before(now, path->busy_until) ? PATH_PING_BUSY_MS
-                                                          : PATH_PING_LIGHT_MS);
-    return path_shorter(ppn_ms(PATH_PING_IDLE_MS), path->keepalive);
-}
 
 void path_outcome(struct path_candidate *candidate, bool answered)
 {
@@ -49,7 +37,7 @@ static void take_pong(struct path *path, struct path_candidate *candidate, struc
                       const struct path_event *event)
 {
     struct ppn_duration rtt = ppn_between(candidate->ping.sent_at, now);
-    struct ppn_instant before = candidate->proven_at;
+    struct ppn_instant before = candidate->heard_at;
     bool was = candidate->proven;
     if (was)
         learn(path, candidate, before, event);
@@ -59,10 +47,12 @@ static void take_pong(struct path *path, struct path_candidate *candidate, struc
     candidate->ping.stale = 0;
     candidate->misses = 0;
     candidate->proven = true;
-    candidate->proven_at = now;
+    candidate->proven_at = candidate->heard_at = now;
     candidate->observed = event->observed;
     path_outcome(candidate, true);
-    candidate->ping.at = ppn_after(now, path_pace(path, candidate, now));
+    if (candidate == path_current(path))
+        path_clear_doubts(&path->quiet);
+    candidate->ping.at = path_next_ping(path, candidate, now);
     if (!was && !candidate->mtu.request.waiting)
         candidate->mtu.request.at = ppn_earlier(candidate->mtu.request.at, now);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "wg/path_internal.h"
 
 /* RFC 1918, 6598 and 4193: such an address belongs to different machines in different networks. */
@@ -140,6 +140,7 @@ enum ppn_error path_take_candidates(struct path *path, struct ppn_instant now,
     PPN_ASSERT(count <= PATH_CANDIDATES_MAX);
     memcpy(path->candidates, candidates, count * sizeof(candidates[0]));
     path->candidate_count = count;
+    path->behind_nat = event->candidates.behind_nat;
     return PPN_OK;
 }
 

@@ -9,7 +9,7 @@
  * after each of them. So a dead path or a few lost packets do not lower the MTU. Heavy loss can
  * lower it; a larger size is then tried again soon. */
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "wg/path_internal.h"
 
 /* The sizes are multiples of 16, because wireguard-go pads packets to these. The last one is the
@@ -87,6 +87,16 @@ void path_mtu_failed(struct path_mtu *mtu, struct ppn_instant now, bool certain)
     next_step(mtu, now);
 }
 
+/* Gossip fits into PATH_MTU_MIN, so the MTU of a quiet path is checked rarely. */
+static bool is_check_needed(const struct path *path, const struct path_mtu *mtu,
+                            struct ppn_instant now)
+{
+    return ppn_before(now, path->traffic_until) &&
+           (!path_is_quiet(path, now) || path->quiet.doubts_mtu || mtu->low < 0 ||
+            mtu->misses > 0 ||
+            ppn_due(ppn_after(mtu->request.sent_at, ppn_ms(PATH_QUIET_CHECK_MS)), now));
+}
+
 void path_mtu_run(struct path *path, struct path_candidate *candidate, struct ppn_instant now,
                   struct path_updates *updates)
 {
@@ -108,7 +118,7 @@ void path_mtu_run(struct path *path, struct path_candidate *candidate, struct pp
     }
     if (!ppn_due(mtu->request.at, now) || (mtu->settled && candidate != path_current(path)))
         return;
-    if (mtu->settled && !ppn_before(now, path->traffic_until)) {
+    if (mtu->settled && !is_check_needed(path, mtu, now)) {
         mtu->request.at = ppn_after(now, ppn_ms(PATH_MTU_CHECK_MS));
         return;
     }
@@ -116,6 +126,8 @@ void path_mtu_run(struct path *path, struct path_candidate *candidate, struct pp
         .kind = PATH_SEND_PING,
         .to = candidate->endpoint,
         .size = (uint16_t)(mtu_of(mtu->trying < 0 ? 0 : mtu->trying) + PATH_MTU_HEADER)};
+    if (candidate == path_current(path))
+        path->quiet.doubts_mtu = false;
     if (!candidate->ping.waiting)
         candidate->ping.at = now;
     path_request_sent(path, &mtu->request, candidate, now);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
 #include "wg/wg_internal.h"
 
 /* The device is read often while a peer is being connected to, else less often. A read takes some

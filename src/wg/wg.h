@@ -22,12 +22,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/limits.h"
-#include "base/random.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
+#include "lib/base/random.h"
+#include "lib/base/time.h"
 
 enum {
     WG_KEY_SIZE = 32,

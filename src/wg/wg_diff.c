@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
 #include "wg/wg_internal.h"
 
 /* The next free change of the batch, or NULL when it is full. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/retry.h"
+#include "lib/base/retry.h"
 #include "wg/wg_internal.h"
 
 /* WireGuard (Donenfeld, NDSS 2017): REJECT_AFTER_TIME 180 s, REKEY_TIMEOUT 5 s between two

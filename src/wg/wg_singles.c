@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "wg/wg_internal.h"
 
 /* FNV-1a. The hash need not resist attacks, because only root can change the device. */

@@ -31,7 +31,6 @@ ppn_fuzz(fleet_core SOURCES fleet_core.c LINK ppn_fleet ppn_wire)
 ppn_fuzz(image_header SOURCES image_header.c LINK ppn_image_core)
 ppn_fuzz(image_sums SOURCES image_sums.c LINK ppn_image)
 ppn_fuzz(qcow2_check SOURCES qcow2_check.c LINK ppn_qcow2_check)
-ppn_fuzz(image_fetch SOURCES image_fetch.c LINK ppn_image_core)
 ppn_fuzz(vm_qmp SOURCES vm_qmp.c LINK ppn_vm_shell)
 ppn_fuzz(legacy SOURCES legacy.c LINK ppn_node)
 

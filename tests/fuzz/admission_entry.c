@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/entry.h"
-#include "admission/request.h"
-#include "admission/token.h"
+#include "pool/admission/entry.h"
+#include "pool/admission/request.h"
+#include "pool/admission/token.h"
 #include "fuzz.h"
 
 /* Canonical: whatever decodes encodes to the very same bytes. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/admission.h"
-#include "admission/author.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/author.h"
 #include "fuzz.h"
 
 /* A script plays admins, recovery keys, nodes and invites that write entries of every kind, alone

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/join_limits.h"
+#include "pool/admission/join_limits.h"
 #include "fuzz.h"
 
 /* Any events at a join port in any order: the limits and deadlines hold, and in the end no session

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "../support/entries.h"
-#include "admission/admission.h"
-#include "admission/author.h"
-#include "admission/token.h"
-#include "base/assert.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/author.h"
+#include "pool/admission/token.h"
+#include "lib/base/assert.h"
 
 /* Real entries, a request and a token as seeds for the entry target. */
 

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "base/advice_json.h"
-#include "base/advice_packed.h"
-#include "base/step.h"
 #include "fuzz.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/advice_packed.h"
+#include "lib/base/step.h"
 
 /* No argument can be read as an option or be special to a shell, and each step can be turned into
  * text. */

@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "monitor/core/alert_codec.h"
-#include "monitor/core/message.h"
-#include "monitor/send/channel.h"
-#include "monitor/send/reply.h"
-#include "monitor/send/smart.h"
-#include "monitor/send/updates.h"
-#include "monitor/send/webhook.h"
-#include "wire/shared.h"
+#include "pool/wire/shared.h"
+#include "services/monitor/core/alert_codec.h"
+#include "services/monitor/core/message.h"
+#include "services/monitor/send/channel.h"
+#include "services/monitor/send/reply.h"
+#include "services/monitor/send/smart.h"
+#include "services/monitor/send/updates.h"
+#include "services/monitor/send/webhook.h"
 
 static void assert_one_line(const char *text)
 {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/api/action_table.h"
+#include "daemon/action_table.h"
 #include "fuzz.h"
 #include "vm/json/vm_json.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include "app/core/answer.h"
-#include "base/assert.h"
-#include "base/json.h"
 #include "fuzz.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/input/text.h"
+#include "services/app/core/answer.h"
 
 /* What was checked has no control character, and a second check changes nothing. */
 static void check(const json_t *answer, json_t *(*read)(struct ppn_slice, struct ppn_failure *))

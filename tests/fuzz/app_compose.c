@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "app/core/compose.h"
-#include "base/assert.h"
 #include "fuzz.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/input/text.h"
+#include "services/app/core/compose.h"
 
 static void check(const struct app_compose *compose)
 {

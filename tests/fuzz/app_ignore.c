@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "app/core/compose_ignore.h"
-#include "base/assert.h"
 #include "fuzz.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/input/text.h"
+#include "services/app/core/compose_ignore.h"
 
 /* The input is a line with a path, and a .dockerignore. A directory walk must reach each path that
  * is included. */

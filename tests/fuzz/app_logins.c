@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
-#include "app/core/logins.h"
-#include "base/assert.h"
 #include "fuzz.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/input/text.h"
+#include "services/app/core/logins.h"
 
 static void check(struct ppn_slice column)
 {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "app/core/recipe.h"
-#include "base/app.h"
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "lib/model/app.h"
+#include "services/app/core/recipe.h"
 
 /* A recipe is refused with a cause, or all its names are safe as paths in a tar. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

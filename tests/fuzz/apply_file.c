@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
 #include "cli/apply/apply_plan.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 
 /* Each VM in a file gets a plan that creates it, or an error with a cause and a line. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

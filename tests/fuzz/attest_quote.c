@@ -2,8 +2,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "encryption/attest/attest.h"
 #include "fuzz.h"
+#include "lib/attest/attest.h"
 
 static bool accept(const struct attest_key *key, struct ppn_slice message,
                    const struct attest_signature *signature)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "backup/report_event.h"
-#include "backup/schedule_setting.h"
 #include "fuzz.h"
+#include "services/backup/state/report_event.h"
+#include "services/backup/state/schedule_setting.h"
 
 static void try_setting(const json_t *object)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "address/core/beacon.h"
+#include "services/address/core/beacon.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "fuzz.h"
 #include "wg/bridge/frame.h"
 #include "wg/bridge/tcp_limits.h"

@@ -2,9 +2,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "cli/admin/cli_device.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 
 /* An endpoint that is taken is one word in the settings of wg-quick. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,7 +5,7 @@
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_text.h"
 #include "fuzz.h"
-#include "image/image_format.h"
+#include "lib/image/image_format.h"
 
 static void as_file(const uint8_t *data, size_t size)
 {
@@ -29,7 +29,7 @@ static void as_file(const uint8_t *data, size_t size)
 static void as_descriptor(struct ppn_slice text)
 {
     static struct disk_extents extents;
-    PPN_ASSERT(disk_vmdk_encoding(text) != NULL);
+    PPN_ASSERT(disk_vmdk_code_page(text) <= 1258);
     if (disk_vmdk_extents(text, &extents, NULL) != PPN_OK)
         return;
     PPN_ASSERT(extents.count > 0);

@@ -3,8 +3,8 @@
 
 #include "../support/minisign.h"
 #include "fuzz.h"
-#include "host/os_release.h"
-#include "upgrade/feed_json.h"
+#include "lib/host/os_release.h"
+#include "services/upgrade/feed_json.h"
 
 static void read_signed(struct ppn_slice text, const struct feed_key *key, json_t *packages)
 {

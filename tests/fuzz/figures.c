@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* Fuzzes a member's metrics, the file with a day of metrics, and the kernel's counters. */
 
-#include "monitor/core/metrics_codec.h"
+#include "services/monitor/core/metrics_codec.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "fuzz.h"
-#include "monitor/core/metrics_store.h"
-#include "monitor/core/proc.h"
+#include "services/monitor/core/metrics_store.h"
+#include "services/monitor/core/proc.h"
 
 union storage {
     struct metrics_report report;
@@ -58,6 +58,7 @@ static void read_text(struct ppn_slice input)
     PPN_ASSERT(text != NULL);
     PPN_ASSERT(!metrics_read_cpu(text, &ticks, &cpus) || cpus > 0);
     (void)metrics_read_process(text, &process);
+    (void)metrics_read_thread_wait(text, &ticks);
     for (size_t i = 0; i < sizeof(readers) / sizeof(readers[0]); i++)
         for (const char *at = text; readers[i](&at, &device);)
             PPN_ASSERT(device.name[0] != '\0' && strchr(device.name, '/') == NULL);

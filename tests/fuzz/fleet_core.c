@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "fleet/fleet.h"
+#include "pool/fleet/fleet.h"
 #include "fuzz.h"
-#include "wire/fleet.h"
+#include "pool/wire/fleet.h"
 
 /* One fleet core between three members that say anything, and a shell whose work succeeds, fails or
  * is slow as the script says. Rows must always be storable and come back the same. */

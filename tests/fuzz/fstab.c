@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "fuzz.h"
 #include "guest_disk.h"
-#include "input/text.h"
+#include "lib/base/text.h"
+#include "lib/input/text.h"
 
 /* Whatever fstab says, there is one root, each device can be reached, and the paths are in order. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/assert.h"
-#include "base/slice.h"
+#include "lib/base/assert.h"
+#include "lib/base/slice.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

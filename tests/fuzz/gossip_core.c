@@ -3,7 +3,7 @@
 
 #include "fuzz.h"
 #include "gossip/gossip.h"
-#include "wire/gossip.h"
+#include "pool/wire/gossip.h"
 
 /* One core among seven members that say whatever the input says, under signatures that all pass (so
  * each rule behind the signature is reached). The core may believe nonsense; it may not break. */

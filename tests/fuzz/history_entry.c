@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "daemon/api/history_entry.h"
+#include "services/history/json/history_entry.h"
 
 #include "fuzz.h"
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "host/boot.h"
+#include "lib/host/boot.h"
 
 /* A boot is either complete, or has nothing but its obstacle. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

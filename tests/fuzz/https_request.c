@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "https/core/request.h"
+#include "lib/base/assert.h"
+#include "services/https/core/request.h"
 
 /* However the bytes are cut into packets, the answer is the same or comes later. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

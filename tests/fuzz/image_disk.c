@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "image/image_boot.h"
-#include "image/image_format.h"
-#include "image/image_iso.h"
-#include "image/image_qcow2.h"
+#include "lib/image/image_boot.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_iso.h"
+#include "lib/image/image_qcow2.h"
 
 struct file {
     struct ppn_slice start;

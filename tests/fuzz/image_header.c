@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "image/image_format.h"
+#include "lib/image/image_format.h"
 
 /* The input is the whole file, or, with an odd first byte, its beginning. What is taken has sizes
  * in range. */

@@ -4,12 +4,12 @@
 
 #include <string.h>
 
-#include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
 #include "cli/image/published.h"
 #include "fuzz.h"
-#include "input/text.h"
+#include "lib/base/name.h"
+#include "lib/input/text.h"
 
 static void read_catalog(struct ppn_slice file)
 {

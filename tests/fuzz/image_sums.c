@@ -4,9 +4,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "image/image_scan.h"
+#include "lib/base/assert.h"
+#include "lib/image/image_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -3,18 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/host.h"
 #include "fuzz.h"
-#include "input/address.h"
-#include "input/certificate.h"
-#include "input/file_name.h"
-#include "input/invite.h"
-#include "input/name.h"
-#include "input/secret.h"
-#include "input/setting.h"
-#include "input/size.h"
-#include "input/ssh_key.h"
-#include "input/text.h"
+#include "lib/base/host.h"
+#include "lib/input/address.h"
+#include "lib/input/certificate.h"
+#include "lib/input/file_name.h"
+#include "lib/input/invite.h"
+#include "lib/input/name.h"
+#include "lib/input/secret.h"
+#include "lib/input/setting.h"
+#include "lib/input/size.h"
+#include "lib/input/ssh_key.h"
+#include "lib/input/text.h"
 
 /* The node parses ppn's output again, and must find the same key. */
 static void read_keys(struct ppn_slice text)
@@ -94,8 +94,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint32_t line;
     struct ppn_slice file = ppn_slice(data, size);
     struct ppn_writer text = ppn_writer(malloc(INPUT_TEXT_GROWTH * size), INPUT_TEXT_GROWTH * size);
-    input_text(file, &text);
+    enum ppn_error error = input_text(file, &text, NULL);
     PPN_ASSERT(!text.overflow);
+    PPN_ASSERT(input_is_utf16(file) ? input_utf8_size(ppn_written(&text)) == text.size
+                                    : error == PPN_OK);
     read_keys(ppn_written(&text));
     read_secret(file);
     read_file_name(file);

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "input/stick.h"
-#include "input/text.h"
+#include "lib/input/stick.h"
+#include "lib/input/text.h"
 
 /* A checksum would keep the fuzzer out, so here an invite counts as complete when it ends with a
  * z. */
@@ -24,7 +24,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct ppn_writer file = ppn_writer(again, sizeof(again));
     struct ppn_failure failure = {0};
     first = second = (struct input_stick){.check = check};
-    input_text(ppn_slice(data, size < INPUT_STICK_FILE_MAX ? size : INPUT_STICK_FILE_MAX), &text);
+    if (input_text(ppn_slice(data, size < INPUT_STICK_FILE_MAX ? size : INPUT_STICK_FILE_MAX),
+                   &text, NULL) != PPN_OK)
+        return 0;
     if (input_stick_read(&first, ppn_written(&text), &failure) != PPN_OK) {
         PPN_ASSERT(first.line > 0 && failure.text[0] != '\0');
         return 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "input/user_data.h"
+#include "lib/input/user_data.h"
 
 /* The repaired user-data must pass the check too. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 #include "vm/write_log/core/write_log_record.h"
 #include "vm/write_log/core/write_log_sender.h"
 #include "vm/write_log/send/log_send_nbd.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "api/api_remote.h"
-#include "base/mac.h"
-#include "base/tags.h"
 #include "fuzz.h"
+#include "lib/model/mac.h"
+#include "lib/model/tags.h"
 
 static void fuzz_mac(const char *typed)
 {

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/firewall.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "lib/model/firewall.h"
 
 static void check_rule(const char *text, size_t size)
 {

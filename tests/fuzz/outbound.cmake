@@ -1,1 +1,1 @@
-ppn_fuzz(outbound SOURCES outbound.c LINK ppn_base)
+ppn_fuzz(outbound SOURCES outbound.c LINK ppn_model)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
-#include "devices/passkey/verify/assertion.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "services/devices/passkey/verify/assertion.h"
 
 /* An assertion that is accepted has a usable key, and approves no other body. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -97,6 +97,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             pause >= 128 && ppn_before(path_deadline(&path), later) ? path_deadline(&path) : later;
         if (pause % 3 != 0)
             fill(&script, &event, list, &updates);
+        else if (pause % 4 != 0)
+            event = (struct path_event){.kind = PATH_GOSSIP,
+                                        .gossip = (enum path_gossip)(pause % 4 - 1)};
         if (path_step(&path, now, &event, &updates) == PPN_OK)
             check(&path, now, &updates);
         uint64_t counter = UINT64_C(1000000000) + (uint64_t)take(&script) * 10000;

@@ -3,10 +3,10 @@
 
 #include <sodium.h>
 
-#include "backup/settings/plan.h"
-#include "backup/settings/record.h"
-#include "base/json.h"
 #include "fuzz.h"
+#include "lib/base/json.h"
+#include "services/backup/settings/plan.h"
+#include "services/backup/settings/record.h"
 
 static void try_record(const json_t *record)
 {

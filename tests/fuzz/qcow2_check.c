@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "image/check/qcow2_check.h"
+#include "lib/base/assert.h"
+#include "lib/image/check/qcow2_check.h"
 
 struct disk {
     uint8_t *bytes;

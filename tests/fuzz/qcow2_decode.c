@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "base/number.h"
 #include "fuzz.h"
-#include "image/image_qcow2_encode.h"
+#include "lib/base/number.h"
+#include "lib/image/image_qcow2_encode.h"
 
 static void check_geometry(const struct qcow2_header *header)
 {
@@ -17,7 +17,7 @@ static void check_geometry(const struct qcow2_header *header)
     PPN_ASSERT(header->l2_entries * header->l2_entry_bytes == header->cluster_bytes);
     PPN_ASSERT(header->refcount_bits <= 64 &&
                (header->refcount_bits & (header->refcount_bits - 1)) == 0);
-    PPN_ASSERT(header->version != 2 || (!header->has_features && !header->has_autoclear));
+    PPN_ASSERT(header->version != 2 || !header->has_autoclear);
     PPN_ASSERT(header->has_autoclear || !header->has_bitmaps);
 }
 
@@ -35,7 +35,6 @@ static void check_encoded_header(const struct qcow2_header *header)
     PPN_ASSERT(again.l1.offset == again.cluster_bytes && again.l1.count == file.l1_count);
     PPN_ASSERT(again.refcounts.offset == file.refcounts_offset);
     PPN_ASSERT(memcmp(&again.features, &file.features, sizeof(file.features)) == 0);
-    PPN_ASSERT(again.has_features == header->has_features);
 }
 
 static void check_mapping(const struct qcow2_header *header, struct qcow2_raw_entry entry)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 #include "wg/relay/mac1.h"
 #include "wg/relay/relay_internal.h"
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "fuzz.h"
 #include "guest_disk.h"
+#include "lib/base/text.h"
 
 /* A target never grows, and only an absolute one changes. After a drive's letter it keeps its end. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "report/core/redact.h"
+#include "services/report/core/redact.h"
 
 #define KEY     "Zq81kXw0PbT5"
 #define ADDRESS "203.0.113.77"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/restic/restic_error.h"
-#include "backup/restic/restic_pieces.h"
-#include "backup/restic/restic_snapshot.h"
 #include "fuzz.h"
+#include "services/backup/restic/restic_error.h"
+#include "services/backup/restic/restic_pieces.h"
+#include "services/backup/restic/restic_snapshot.h"
 
 static void read_json(const char *text)
 {
@@ -41,6 +41,19 @@ static void explain(const char *text)
     PPN_ASSERT(strstr(failure.text, "hunter2") == NULL && strchr(failure.text, '\n') == NULL);
 }
 
+static bool is_id(void *, struct ppn_slice id)
+{
+    return id.size == 2 * sizeof(struct ppn_hash);
+}
+
+static void read_folder(struct ppn_slice text)
+{
+    static struct restic_pieces pieces;
+    uint32_t count = restic_pieces_add_folder(&pieces, 0, text, is_id, NULL);
+    PPN_ASSERT(pieces.end <= RESTIC_FOLDER_PIECES && (count == 0 || pieces.end > 0));
+    restic_pieces_cut(&pieces, 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct restic_location location, again;
@@ -64,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         PPN_ASSERT(file_bytes <= RESTIC_PIECE_BYTES && strlen(path) < sizeof(path));
     if (restic_piece_mentioned(text, path) != NULL)
         PPN_ASSERT(strstr(text, path) != NULL);
+    read_folder(ppn_slice(text, strlen(text)));
     read_json(text);
     explain(text);
     free(text);

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* The sealed passwords in a destination, and the certificate of the key that they are sealed to. */
 
-#include "backup/restic/restic_escrow.h"
+#include "services/backup/restic/restic_escrow.h"
 
 #include <sodium.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "encryption/keys/core/backup_key.h"
 #include "fuzz.h"
+#include "lib/base/json.h"
+#include "pool/keys/backup_key.h"
 
 static void try_boxes(const json_t *snapshots)
 {

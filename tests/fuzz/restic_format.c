@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/restic/restic_gaps.h"
-#include "backup/restic/restic_objects.h"
-#include "backup/restic/restic_uploads.h"
 #include "fuzz.h"
+#include "services/backup/restic/restic_gaps.h"
+#include "services/backup/restic/restic_objects.h"
+#include "services/backup/restic/restic_uploads.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

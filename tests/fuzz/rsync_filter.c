@@ -3,7 +3,7 @@
 /* The input is a path, followed by one rule on each line. Whatever the rules are, a rule in front of
  * them that matches everything decides alone. */
 
-#include "host/rsync_filter.h"
+#include "lib/host/rsync_filter.h"
 
 #include <string.h>
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* What an S3 server answers: a document or a policy, and the dates and names in it. */
 
-#include "backup/s3/s3_xml.h"
+#include "services/backup/s3/s3_xml.h"
 
 #include <string.h>
 
-#include "backup/s3/s3_locks.h"
-#include "backup/s3/s3_policy.h"
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "services/backup/s3/s3_locks.h"
+#include "services/backup/s3/s3_policy.h"
 
 static void check_text(const json_t *value)
 {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "scrub/replica_answer.h"
-#include "vm/host/vm_damage.h"
+#include "services/scrub/replica_answer.h"
+#include "vm/host/damage/vm_damage.h"
 
 /* A record that is accepted has ordered ranges, and can be stored and read again. */
 static void record(struct ppn_slice input)

@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/number.h"
-#include "base/slice.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/base/slice.h"
 
 enum { COUNT = 16 };
 

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "selftest/core/guest_protocol.h"
+#include "lib/base/assert.h"
+#include "services/selftest/core/guest_protocol.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

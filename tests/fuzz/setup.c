@@ -5,8 +5,8 @@
 #include "cli/setup/survey.h"
 #include "cli/setup/swap_tables.h"
 #include "fuzz.h"
-#include "host/swap.h"
-#include "input/text.h"
+#include "lib/host/swap.h"
+#include "lib/input/text.h"
 
 /* The first line is a value, and the rest is a settings file. The merged file must contain that
  * value. */

@@ -3,12 +3,12 @@
  * Whatever they contain, their merge includes both and has a valid history. The input also passes
  * through the encoding of a history as white space. */
 
-#include "base/assert.h"
-#include "base/json.h"
 #include "daemon/shared_kinds.h"
 #include "fuzz.h"
-#include "shared/core/shared_conflicts.h"
-#include "wire/shared.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "pool/shared/shared_conflicts.h"
+#include "pool/wire/shared.h"
 
 static void check_blanks(struct ppn_slice input)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
-#include "encryption/state_key/wrap/wrap.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "services/encryption/state_key/wrap/wrap.h"
 
 /* The input is read as the stored object, and as what the join port gets. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

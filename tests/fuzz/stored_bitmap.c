@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/slice.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "lib/base/slice.h"
 
 static bool read_input(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {

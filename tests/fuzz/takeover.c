@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "failover/takeover_order.h"
 #include "fuzz.h"
+#include "services/failover/takeover_order.h"
 
 static void try_order(const json_t *object)
 {

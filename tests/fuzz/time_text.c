@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 static const int64_t year_9999_ms = INT64_C(253370764800000);
 

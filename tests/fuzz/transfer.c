@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/hash.h"
 #include "fuzz.h"
-#include "transfer/transfer_chunk.h"
-#include "transfer/transfer_pull.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
+#include "lib/transfer/transfer_chunk.h"
+#include "lib/transfer/transfer_pull.h"
 
 enum { STEP = 24, SUMMED = TRANSFER_FRAME_SIZE - 8 };
 

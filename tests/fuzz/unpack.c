@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "unpack/unpack.h"
+#include "lib/unpack/unpack.h"
 
 #include <stdio.h>
 #include <sys/mman.h>

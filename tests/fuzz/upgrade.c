@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "fuzz.h"
-#include "host/os_release.h"
-#include "upgrade/record_json.h"
-#include "upgrade/release_check.h"
+#include "lib/host/os_release.h"
+#include "services/upgrade/record_json.h"
+#include "services/upgrade/release_check.h"
 
 /* An intact release must fail the check once a header is changed. */
 static void check_parts(const uint8_t *data, size_t size)

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "usb/core/match.h"
+#include "lib/base/assert.h"
+#include "services/usb/core/match.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/vlan.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "lib/model/vlan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,1 +1,1 @@
-ppn_fuzz(vlans SOURCES vlans.c LINK ppn_base)
+ppn_fuzz(vlans SOURCES vlans.c LINK ppn_model)

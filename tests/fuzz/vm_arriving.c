@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/vm_firmware_state.h"
 #include "fuzz.h"
+#include "lib/model/vm_firmware_state.h"
 #include "vm/core/vm_machine.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"

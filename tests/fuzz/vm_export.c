@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "fuzz.h"
-#include "unpack/unpack.h"
+#include "lib/unpack/unpack.h"
 #include "vm/json/vm_manifest.h"
 
 static struct ppn_slice file;

@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 
 enum { DISK_BYTES = 512, INPUT_MAX = 1024 }; /* all answers fit into the socket */
 

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/vm_fields.h"
+#include "lib/model/vm_fields.h"
 #include "fuzz.h"
 #include "vm/core/vm.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_qmp.h"
 
 /* A report that members would refuse would hide the VM's other fields too. */

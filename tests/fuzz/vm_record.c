@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 
 /* A record that is accepted is written in a form that is accepted and stays the same. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

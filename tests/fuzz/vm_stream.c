@@ -3,8 +3,8 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include "base/slice.h"
 #include "fuzz.h"
+#include "lib/base/slice.h"
 #include "vm/stream/vm_stream.h"
 
 enum { INPUT_MAX = 32 * 1024 }; /* it must fit into the socket's buffer */

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "devices/vpn/settings.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
+#include "services/devices/vpn/settings.h"
 
 /* An endpoint that is taken is one word, and is read again as the same. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -4,7 +4,7 @@
 #include <sodium.h>
 
 #include "fuzz.h"
-#include "wire/channel.h"
+#include "pool/wire/channel.h"
 
 /* Three games, chosen by the first byte: raw bytes at a server, raw bytes at a client, and two
  * honest sides with somebody in between who edits, drops and repeats what they say. In the last one

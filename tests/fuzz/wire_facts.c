@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/facts.h"
+#include "pool/wire/facts.h"
 
 /* Decoding may accept labels that one record of ours would not hold; encoding then says so. */
 static enum ppn_error encode_profile(const struct ppn_profile *profile, struct ppn_writer *writer)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/gossip.h"
+#include "pool/wire/gossip.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/join.h"
-#include "wire/log.h"
+#include "pool/wire/join.h"
+#include "pool/wire/log.h"
 
 struct hints {
     uint32_t count;

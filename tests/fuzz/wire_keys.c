@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/keys.h"
+#include "pool/wire/keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

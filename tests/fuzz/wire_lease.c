@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "failover/core/lease_codec.h"
 #include "fuzz.h"
+#include "services/failover/core/lease_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "move/core/move_codec.h"
+#include "services/move/core/move_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

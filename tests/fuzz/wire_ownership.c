@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "ownership/ownership.h"
-#include "ownership/record.h"
-#include "ownership/table.h"
-#include "wire/ownership.h"
+#include "pool/ownership/ownership.h"
+#include "pool/ownership/record.h"
+#include "pool/ownership/table.h"
+#include "pool/wire/ownership.h"
 
 /* Input that decodes is handled like a member's records, except that signatures are not checked. */
 static void take(struct ppn_slice input)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 /* The input without its code, sealed with a key we know: so the fields behind the code are read,
  * too. What decodes encodes to the same bytes. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/peer.h"
+#include "pool/wire/peer.h"
 
 struct images {
     uint32_t count;

@@ -5,7 +5,7 @@
 
 #include <msgpack.h>
 
-#include "wire/scan.h"
+#include "pool/wire/scan.h"
 
 /* What the walker passes, msgpack-c must be able to unpack whole and within the same bytes: the two
  * agree on where an item ends. */

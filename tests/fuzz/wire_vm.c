@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "fuzz.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 struct list {
     uint64_t digest;

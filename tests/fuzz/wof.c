@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 /* A file that Windows has compressed: a byte for the algorithm, two for the size, and its stream. */
 
-#include "files/ntfs/plugin.c" // NOLINT(bugprone-suspicious-include): it is no library
+#include "services/files/ntfs/plugin.c" // NOLINT(bugprone-suspicious-include): it is no library
 
-#include "base/assert.h"
 #include "fuzz.h"
+#include "lib/base/assert.h"
 
 static const uint8_t *stored;
 static ntfs_attr attribute;

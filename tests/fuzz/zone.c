@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "fuzz.h"
-#include "os/os_zone.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_zone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

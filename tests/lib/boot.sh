@@ -114,7 +114,7 @@ make_base() { # sets $base
 
 tiny_image() { # sets $image
     image=$PPN_IMAGES/tiny.qcow2
-    "$root/tools/cached-image" "$image" image-tiny || fail "image-tiny"
+    "$root/tools/images/cached-image" "$image" image-tiny || fail "image-tiny"
 }
 
 # What every test needs. The network is a bridge in a namespace: nothing of it is seen outside.

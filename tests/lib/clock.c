@@ -7,25 +7,31 @@
  *
  * ppn-stream gets no environment and may open no file. If the file $PPN_CLOCKS/stream exists, that
  * program gets this library too, and its steady clocks are ahead by the file's size. The file
- * $PPN_CLOCKS/backup does the same for ppn-backup. */
+ * $PPN_CLOCKS/backup does the same for ppn-backup.
+ *
+ * ppn-fence shares the daemon's clocks, because it gets its deadlines from the daemon. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { STREAM_CLOCK_FD = 99 };
+enum { STREAM_CLOCK_FD = 99, FENCE_TICK_NS = 100000000 };
 
 static char *const *environment_of(const char *program, char *const environment[])
 {
     static char text[512];
     static char *own[] = {text, "PPN_IS_STREAM=1", NULL, NULL};
     const char *name = basename(program);
+    if (strcmp(name, "ppn-fence") == 0)
+        return environ;
     if ((strcmp(name, "ppn-stream") != 0 && strcmp(name, "ppn-backup") != 0) ||
         getenv("PPN_CLOCKS") == NULL)
         return environment;
@@ -72,6 +78,14 @@ int clock_gettime(clockid_t clock, struct timespec *now)
         now->tv_sec += getenv("PPN_IS_STREAM") ? lseek(STREAM_CLOCK_FD, 0, SEEK_END)
                                                : shift_s("PPN_STEADY_CLOCKS");
     return 0;
+}
+
+/* The kernel's timers do not see a shift, so ppn-fence wakes often and reads its clock. */
+int timerfd_settime(int fd, int flags, const struct itimerspec *value, struct itimerspec *old)
+{
+    static const struct itimerspec tick = {.it_value.tv_nsec = FENCE_TICK_NS};
+    bool is_fence = strcmp(program_invocation_short_name, "ppn-fence") == 0;
+    return (int)syscall(SYS_timerfd_settime, fd, is_fence ? 0 : flags, is_fence ? &tick : value, old);
 }
 
 int gettimeofday(struct timeval *now, void *zone)

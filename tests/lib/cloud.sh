@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2034
 first_address=10.99.1.9 second_address=10.99.3.9 # "lab rebind r9" switches between them
-manual_rule=$(grep -oP -- '--allow=\K\S+' "$root/docs/manual/add-machines.md") || fail "the manual has no firewall rule"
+manual_rule=$(grep -oP -- '--allow=\K\S+' "$root/docs/manual/sites.md") || fail "the manual has no firewall rule"
 
 in_router() { ip netns exec "ppn-$LAB-$1" "${@:2}"; } # ROUTER COMMAND...
 status_has() { on "$1" ppn status --json | jq -e "$2"; } # NODE CONDITION

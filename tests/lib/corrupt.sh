@@ -9,7 +9,7 @@
 vm_with_data() { # NAME [OPTION OF ppn run...]
     must_succeed ppn_on n1 run "${run_sector[@]}" --node n1 --name "$@"
     sector_writes n1 "$1" 0 precious
-    [ "${2-}" = --no-copy ] || must_succeed ppn_on n1 protect "$1" --on n2 --every 1h
+    [ "${2-}" = --no-replica ] || must_succeed ppn_on n1 protect "$1" --on n2 --every 1h
 }
 
 own_disk() { echo "/run/ppn-lab/$LAB/nodes/n1/state/vms/$(vm_field n1 "$1" id)/disk.qcow2"; } # NAME

@@ -38,7 +38,7 @@ pool_with_mirror() { # SUITE RECIPE [PACKAGE...]
 
 # Sets the app up, and checks that the same command then finds nothing to do.
 comes_up() { # ARGUMENT OF ppn up...
-    finishes up "$@" --name "$vm" --node n2 --disk 4G --copy-every 10s --allow-emulation
+    finishes up "$@" --name "$vm" --node n2 --disk 4G --replica-every 10s --allow-emulation
     cp "$work/said" "$work/first"
     in_guest 'loginctl enable-linger ppn' || fail "loginctl" # else each login starts a systemd, which takes seconds here
     becomes ok

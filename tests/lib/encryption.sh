@@ -35,7 +35,7 @@ encryption_on() { # NODE [OPTION...]
 
 unlock_with_phrase() { # NODE
     local said
-    said=$(on_with_prompts "$1" ppn unlock --paper) || fail "ppn unlock --paper: $said"
+    said=$(on_with_prompts "$1" ppn unlock --recovery-phrase) || fail "ppn unlock --recovery-phrase: $said"
 }
 
 rotates() { said=$(on_with_prompts "$1" ppn encryption rotate --yes) || fail "ppn encryption rotate: $said"; } # NODE

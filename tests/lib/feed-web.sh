@@ -4,6 +4,6 @@
 # shellcheck source=tests/lib/feed.sh
 . "$root/tests/lib/feed.sh"
 
-in_page() { # MACHINE-WITH-PPN-OS STEP-OF-web/browser/feed.ts...
-    FEED_MACHINE=$1 FEED_URL=$feed_url FEED_HASH=$hash FEED_WORK=$work browse feed.ts "${@:2}"
+in_page() { # MACHINE-WITH-PPN-OS STEP-OF-tests/browser/releases/feed.ts...
+    FEED_MACHINE=$1 FEED_URL=$feed_url FEED_HASH=$hash FEED_WORK=$work browse releases/feed.ts "${@:2}"
 }

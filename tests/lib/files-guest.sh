@@ -29,7 +29,7 @@ grep -qw btrfs /proc/filesystems || modprobe btrfs
 # /srv is ext4 as in a VM, in a sparse file without a name.
 guest_prepare() { # [SIZE]
     local recipe folder disk
-    recipe=$(tar -C "$root" -c recipes/files recipes/files.yaml src/app/ppn-app.sh | base64) # $root may lie below a mount
+    recipe=$(tar -C "$root" -c recipes/files recipes/files.yaml src/services/app/ppn-app.sh | base64) # $root may lie below a mount
     disk=$(mktemp) && truncate -s "${1:-4G}" "$disk" && mkfs.ext4 -q -m 0 -E lazy_journal_init "$disk" &&
         mount -o loop,nobarrier,noinit_itable "$disk" /srv
     rm -f "$disk"
@@ -42,7 +42,7 @@ guest_prepare() { # [SIZE]
     remove_people_from /etc || fail "the host's accounts cannot be hidden"
     : >/etc/fstab
     : >/etc/samba/local.conf
-    install recipes/files/files /usr/local/sbin && install src/app/ppn-app.sh /usr/local/sbin/ppn-app &&
+    install recipes/files/files /usr/local/sbin && install src/services/app/ppn-app.sh /usr/local/sbin/ppn-app &&
         cp recipes/files/smb.conf /etc/samba && mv recipes/files /usr/local/lib/shared-folders || fail "the recipe cannot be installed"
 }
 

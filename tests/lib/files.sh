@@ -17,7 +17,7 @@ blake2s_mod_init,load_system_certificate_list,nvme_core_init,nvme_init"
 unpack_reader_kernel() ( # CACHE FOLDER
     umask 022
     # shellcheck source=/dev/null # its variables stay in the subshell
-    . "$root/tools/guest/disk.sh" && rm -rf "$2.part" && fetch_kernel "$1" "$2.part" && [ "$module_root" != / ] || exit
+    . "$root/tools/images/guest/disk.sh" && rm -rf "$2.part" && fetch_kernel "$1" "$2.part" && [ "$module_root" != / ] || exit
     cd "$module_root/lib/modules/$kernel_version/kernel" || exit
     rm -rf net drivers/{acpi,ata,infiniband,net,nvdimm} drivers/virtio/virtio_{balloon,input,mem,mmio}.* fs/fuse/virtiofs.*
     grep -rlZF --include='*.ko' '~Module signature appended~' . | xargs -0r truncate -s -1

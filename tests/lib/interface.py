@@ -68,7 +68,7 @@ def api():
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
     yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
     # The lists of the status and the errors are made by json_pack.
-    for file in (*SOURCE.glob("src/problem/json/*.c"), *SOURCE.glob("src/base/advice_json.c")):
+    for file in (*SOURCE.glob("src/**/problem/json/*.c"), *SOURCE.glob("src/**/base/advice_json.c")):
         yield from (f"answer-field {key}" for key in re.findall(r'"(\w+)",', file.read_text()))
     yield from tables()
     yield from routes()
@@ -92,7 +92,7 @@ def tables():
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', actions))
     actions += "".join(file.read_text() for file in SOURCE.glob("src/api/api_parse_vm.c"))
     yield from (f"request-field {key}" for key in re.findall(r'\bAPI_\w+\(struct [^"]+"(\w+)"', actions))
-    rows = "".join(file.read_text() for file in SOURCE.glob("src/base/vm_fields.c"))
+    rows = "".join(file.read_text() for file in SOURCE.glob("src/**/vm_fields.c"))
     for key, uses in re.findall(r'\([\w.]+, "(\w+)", \w+\),\s*\.flags = ([\w |]+)', rows):
         if "ASKED" in uses:
             yield f"request-field {key}"
@@ -110,8 +110,8 @@ def documented_names() -> Iterator[str]:
 
 def file_keys() -> Iterator[str]:
     """Since 0.4.0: the settings of ppn.txt, the keys of a recipe, and the commands of the web UI with their fields."""
-    for kind, path, pattern in (("stick-setting", "src/input/stick.c", r'\[INPUT_STICK_\w+\] = \{"([\w-]+)"'),
-                                ("recipe-key", "src/app/core/recipe.c", r'(?s)#define KEYS(.*?)\n\n'),
+    for kind, path, pattern in (("stick-setting", "src/**/input/stick.c", r'\[INPUT_STICK_\w+\] = \{"([\w-]+)"'),
+                                ("recipe-key", "src/**/app/core/recipe.c", r'(?s)#define KEYS(.*?)\n\n'),
                                 ("web-command", "src/web/core/web_commands.c", r'\{"([\w-]+)",'),
                                 ("web-command", "src/web/web_arguments.c", r'\{"([\w-]+)",')):
         for file in SOURCE.glob(path):

@@ -31,7 +31,7 @@ disk_install() { # SUITE TREE
 # It only mounts the disk. Debian's initramfs runs udev, which takes a quarter of an emulated boot.
 disk_initramfs() ( # TREE FILE
     # shellcheck source=/dev/null
-    . "$root/tools/guest/disk.sh"
+    . "$root/tools/images/guest/disk.sh"
     local dir=$2.d
     install -D "$(command -v busybox)" "$dir/bin/busybox" || exit
     install /dev/stdin "$dir/init" <<'INIT'

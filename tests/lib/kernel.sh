@@ -78,7 +78,7 @@ publish_as_debian_13() { # IMAGE
     install -D "$1" "$dir/$file" || fail "cannot publish $1"
     env -C "$dir" sha512sum $file >"$dir/SHA512SUMS"
 }
-guest_image() { "$root/tools/cached-image" "$@" || fail "tools/$2"; } # IMAGE BUILDER [ARGUMENT...]
+guest_image() { "$root/tools/images/cached-image" "$@" || fail "$2"; } # IMAGE BUILDER [ARGUMENT...]
 
 # What the machines get: the package, and the tools, with the installed programs where tools/lab looks for them.
 make_checkout() { # SUITE
@@ -153,7 +153,7 @@ prepare_machine() { # NAME
 
 readme_line() { # PATTERN: that command of "A rented machine comes first" or "Install", as root types it
     sed -snE '/^## (A rented machine comes first|Install)/,/^## /{s/ +#.*//; s/^    (sudo )?//p}' \
-        "$root/docs/manual/add-machines.md" "$root/README.md" | grep -m 1 -F "$1"
+        "$root/docs/manual/sites.md" "$root/README.md" | grep -m 1 -F "$1"
 }
 typed() { # MACHINE PATTERN [KEYS]
     local line

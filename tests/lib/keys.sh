@@ -6,7 +6,7 @@ power_off() { for node in "$@"; do lab off "$node" 2>/dev/null; done; }
 power_on() { for node in "$@"; do lab start "$node" --seed 10.99.0.1 || fail "$node does not start"; done; }
 
 encrypted_vm() { # NODE NAME
-    on n1 ppn run "${run_tiny[@]}" --name "$2" --node "$1" --encrypt --no-copy >/dev/null || fail "run $2"
+    on n1 ppn run "${run_tiny[@]}" --name "$2" --node "$1" --encrypt --no-replica >/dev/null || fail "run $2"
 }
 has_qemu() { [ "$(qemus "$1")" != 0 ]; }
 # QEMU runs a guest only after it has opened the LUKS volume.

@@ -110,7 +110,7 @@ captures() { # NODE SECONDS OUTPUT TCPDUMP-ARGUMENT...
     within 10 grep -q 'listening on' "$output.said" || fail "tcpdump does not start: $(cat "$output.said")"
     rm -f "$output.said"
 }
-image_built() { "$root/tools/cached-image" "$1" "${@:2}" || fail "tools/$2"; } # IMAGE BUILDER [ARGUMENT...]
+image_built() { "$root/tools/images/cached-image" "$1" "${@:2}" || fail "$2"; } # IMAGE BUILDER [ARGUMENT...]
 tiny_image() { # [NODE]
     image_built "$PPN_IMAGES/tiny.qcow2" image-tiny
     on "${1:-n1}" ppn image add "$PPN_IMAGES/tiny.qcow2" --name tiny || fail "image add"
@@ -204,6 +204,12 @@ qemus_all() {
     local node sum=0
     for node in $(seq -f 'n%g' "$nodes"); do sum=$((sum + $(qemus "$node"))); done
     echo "$sum"
+}
+# After this, ppn kill is a crash of QEMU, which loses the dirty bitmaps.
+freeze_qemu() { # FROM VM
+    local pid
+    pid=$(pgrep -f "^[^ ]*qemu-system.* -uuid $(vm_field "$1" "$2" id)") && kill -STOP "$pid" || fail "$2 has no QEMU"
+    within 30 grep -q '^State:.T' "/proc/$pid/status" || fail "$2 is not frozen"
 }
 qemus_are() { [ "$(qemus_all)" = "$1" ]; }
 # Directories of VMs on the disks of all nodes, those in the trash aside: a half-made one counts.

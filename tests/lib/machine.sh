@@ -16,8 +16,8 @@ skip() {
 [ "$(id -u)" = 0 ] || skip "needs root to make machines"
 command -v mmdebstrap >/dev/null || skip "needs mmdebstrap; run: sudo tools/install-packages image"
 
-# shellcheck source=tools/guest/debian-sources
-. "$root/tools/guest/debian-sources"
+# shellcheck source=tools/images/guest/debian-sources
+. "$root/tools/images/guest/debian-sources"
 # shellcheck source=tests/lib/wait.sh
 . "$root/tests/lib/wait.sh"
 # shellcheck source=tests/lib/commands.sh

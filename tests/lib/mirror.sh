@@ -7,8 +7,8 @@
 #     mirror_start                            # after it
 #     mirror_image n1                         # the image debian-13, whose apt knows only this mirror
 #     mirror_package hello 2 'exit 1'         # a package of the test's own, with that postinst
-# shellcheck source=tools/guest/debian-sources
-. "$root/tools/guest/debian-sources"
+# shellcheck source=tools/images/guest/debian-sources
+. "$root/tools/images/guest/debian-sources"
 mirror=203.0.113.10
 mirror_folder=/run/ppn-lab/$LAB/mirror
 
@@ -30,7 +30,7 @@ mirror_fetch() { # SUITE [PACKAGE...]
     local apt lock
     mirror_suite=$1 mirror_cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/ppn/mirror-$1 mirror_base=$PPN_IMAGES/debian-$1-apps.qcow2
     shift
-    "$root/tools/cached-image" "$mirror_base" image-debian-quick "${mirror_files[@]}" --suite "$mirror_suite" --add "$mirror_unpacked" ||
+    "$root/tools/images/cached-image" "$mirror_base" image-debian-quick "${mirror_files[@]}" --suite "$mirror_suite" --add "$mirror_unpacked" ||
         fail "no image"
     apt=(apt-get -qy -o "Dir::State=$mirror_cache" -o "Dir::State::status=$mirror_cache/status" -o "Dir::Cache=$mirror_cache"
         -o "Dir::Etc::SourceList=$mirror_cache/sources.list" -o Dir::Etc::SourceParts=/dev/null -o Dir::Etc::PreferencesParts=/dev/null

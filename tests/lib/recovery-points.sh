@@ -17,6 +17,7 @@ write_and_crash() { # FROM VM MARKER
     before=$markers
     update_replica "$1" "$2"
     sector_writes "$1" "$2" 1 "$3"
+    freeze_qemu "$1" "$2"
     must_succeed ppn_via "$1" kill "$2"
     must_succeed ppn_via "$1" start "$2"
 }

@@ -7,8 +7,9 @@
 work=/run/ppn-lab/$LAB
 export XDG_RUNTIME_DIR=$work
 
-# Sets $release to its folder.
+# Sets $release to its folder. The lab then saves no answers, because openapi.yaml describes only this release's.
 need_release() { # VERSION
+    unset PPN_LAB_ANSWERS
     release=$("$root/tools/build-release" "$1")
     case $? in
     0) ;;
@@ -32,6 +33,20 @@ upgrade_daemon() { # NODE
     lab start "$1" || fail "$1 does not start with the state of the earlier release"
     must_run_daemon "$1" "$PPN_BIN"
 }
+
+# All daemons stop before the first one of today starts. The guests keep running.
+upgrade_all_daemons() {
+    local node all
+    mapfile -t all < <(seq -f 'n%g' "$nodes")
+    for node in "${all[@]}"; do must_run_daemon "$node" "$release/bin" && lab stop "$node"; done
+    use_programs "$PPN_BIN"
+    for node in "${all[@]}"; do
+        lab start "$node" || fail "$node does not start with the state of the earlier release"
+        must_run_daemon "$node" "$PPN_BIN"
+    done
+}
+# From now on, old_ppn and its like run today's ppn, because that of a release before 0.6.0 need not work with this one.
+retire_old_ppn() { mkdir "$work/today" && ln -s "$PPN_BIN" "$work/today/bin" && release=$work/today; }
 
 old_ppn() { on "$1" "$release/bin/ppn" "${@:2}"; } # NODE ARGUMENT...
 quietly() { "$@" >"$work/said" 2>&1 || fail "$*: $(cat "$work/said")"; }

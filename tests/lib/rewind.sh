@@ -4,7 +4,7 @@
 
 # shellcheck disable=SC2034 # these two set $monday and $friday for the test
 create_on_monday() { # NODE NAME REPLICA-NODE|none [OPTION OF ppn run...]
-    must_succeed ppn_via "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-copy "${@:4}"
+    must_succeed ppn_via "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-replica "${@:4}"
     sector_writes "$1" "$2" 0 monday00
     monday=$markers
     [ "$3" = none ] || must_succeed ppn_via "$1" protect "$2" --on "$3" --every 1h

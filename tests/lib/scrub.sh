@@ -14,7 +14,7 @@ disk_file() { echo "$(vm_folder n1 "$1")/disk.qcow2"; }                 # VM
 
 # The replica is updated only on request.
 run_replicated() { # VM [OPTION OF ppn run...]
-    must_succeed ppn_via n1 run "${run_sector[@]}" --node n1 --name "$1" --no-copy "${@:2}"
+    must_succeed ppn_via n1 run "${run_sector[@]}" --node n1 --name "$1" --no-replica "${@:2}"
     must_succeed ppn_via n1 protect "$1" --on n2 --every 1h
 }
 replicate() { must_succeed ppn_via n1 protect "$1"; } # VM

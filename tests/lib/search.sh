@@ -28,7 +28,7 @@ runs_with_texts() { # VM OPTION...
     ssh-keygen -q -t ed25519 -N '' -f "$work/$1.key"
     needle "$1-ssh-key" "$(cut -d ' ' -f 2 "$work/$1.key.pub" | tail -c 40)"
     printf '#cloud-config\n{"write_files": [{"path": "/tmp/given", "content": "%s"}]}\n' "$data" >"$work/data"
-    must_succeed ppn_via n2 run "${run_tiny[@]}" --disk 1G --user root --name "$1" --copy-every 2s \
+    must_succeed ppn_via n2 run "${run_tiny[@]}" --disk 1G --user root --name "$1" --replica-every 2s \
         --user-data "$work/data" --ssh-key "$work/$1.key.pub" "${@:2}"
     answers "$1"
     [ "$(in_guest "$1" 'cat /tmp/given')" = "$data" ] || fail "$1 did not get its user-data"

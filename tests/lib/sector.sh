@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash disable=SC2154 # lab.sh sets root and LAB
-# The guest of one sector in owner/guest.s, after lab.sh. It costs as little as halting_image, but it reads and writes
+# The guest of one sector in sector_guest.s, after lab.sh. It costs as little as halting_image, but it reads and writes
 # its disk when asked, and obeys the power button.
 
 assemble_guest() { # FILE SOURCE [OPTION OF as...]: assembles a guest in tests/lib into a raw disk
@@ -10,7 +10,7 @@ assemble_guest() { # FILE SOURCE [OPTION OF as...]: assembles a guest in tests/l
 }
 sector_image() { # NODE [OPTION OF as...]
     local file=/run/ppn-lab/$LAB/guest
-    assemble_guest "$file.raw" owner/guest.s "${@:2}"
+    assemble_guest "$file.raw" sector_guest.s "${@:2}"
     on "$1" ppn image add "$file.raw" --name guest >/dev/null 2>&1 || fail "image add"
 }
 # shellcheck disable=SC2034

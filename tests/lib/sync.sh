@@ -23,7 +23,7 @@ sync_becomes() { # FROM NAME STATE [CAUSE]
 in_step() { sync_becomes "$1" "$2" in-step; } # FROM NAME
 # The guest of one sector. No update starts automatically, so only the write log can bring its writes to the replica.
 sync_run() { # NODE NAME REPLICA-NODE [OPTION OF ppn run...]
-    must_succeed ppn_via "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-copy "${@:4}"
+    must_succeed ppn_via "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-replica "${@:4}"
     must_succeed ppn_via "$1" protect "$2" --on "$3" --every 1h
     must_succeed ppn_via "$1" protect "$2" --sync
     in_step "$1" "$2"

@@ -28,8 +28,8 @@ unpack_ovmf() { # SUITE FOLDER
     local apt=(apt-get -q -o "Dir::State=$2" -o "Dir::State::status=$2/status" -o "Dir::Cache=$2"
         -o "Dir::Etc::SourceList=$2/sources.list" -o Dir::Etc::SourceParts=/dev/null -o Dir::Etc::PreferencesParts=/dev/null
         -o APT::Sandbox::User=root -o Acquire::Languages=none) package
-    # shellcheck source=tools/guest/debian-sources
-    . "$root/tools/guest/debian-sources"
+    # shellcheck source=tools/images/guest/debian-sources
+    . "$root/tools/images/guest/debian-sources"
     mkdir -p "$2"/{lists,archives}/partial
     touch "$2/status"
     debian_sources "$1" | grep " $1 main" >"$2/sources.list" || fail "apt has no mirror of Debian"

@@ -27,7 +27,7 @@ withdraw() { rm -f "$offers/update"; }
 # Makes an app of the VM "notes", and publishes its port 80 as 8080 and its echo server as 8007 on n1.
 becomes_app() {
     local recipe=/run/ppn-lab/$LAB/recipe
-    mkdir -p "$recipe"/{scripts,files/srv/www/cgi-bin} && cp "$root/src/app/ppn-app.sh" "$recipe/ppn-app" && echo notes >"$recipe/name"
+    mkdir -p "$recipe"/{scripts,files/srv/www/cgi-bin} && cp "$root/src/services/app/ppn-app.sh" "$recipe/ppn-app" && echo notes >"$recipe/name"
     printf '%s\n' 'httpd -h /srv/www' 'setsid nc -ll -p 7 -e cat &' >"$recipe/files/srv/rc.local"
     printf '%s\n' '#!/bin/sh' 'echo "$QUERY_STRING" >>/srv/www/notes && printf "\r\nstored\n"' |
         install -m 755 /dev/stdin "$recipe/files/srv/www/cgi-bin/add"

@@ -48,9 +48,9 @@ desk_is_device() { # NAME RIGHT [OPTION...]
 }
 desk_setting() { sed -n "s/^$1 = //p" "$work/device.conf" | tr -d ,; }
 
-browse() { # FILE-IN-web/browser [ARGUMENT...]
+browse() { # FILE-IN-tests/browser [ARGUMENT...]
     # shellcheck disable=SC2016 # the inner shell expands them
     env -u http_proxy -u https_proxy -u HTTP_PROXY -u HTTPS_PROXY -u all_proxy -u ALL_PROXY ip netns exec "$desk" \
         sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$work/resolv.conf" \
-        node "$root/web/browser/$1" "${@:2}" || fail "the web UI"
+        node "$root/tests/browser/$1" "${@:2}" || fail "the web UI"
 }

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: ISC
-"""without_previews.py SOCKET COMMAND...: runs ppn as if the daemon had no routes for previews, as in 0.5.0."""
+"""without_previews.py SOCKET COMMAND...: runs ppn as if every preview passed, so that a real step can fail."""
 
 import contextlib
 import os
+import re
 import select
 import socket
 import subprocess
@@ -14,8 +15,13 @@ import threading
 def relay(client: socket.socket) -> None:
     with client, socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(ConnectionError):
         daemon.connect(sys.argv[1])
+        is_preview = False
         while data := (source := select.select([client, daemon], [], [])[0][0]).recv(1 << 16):
-            (daemon if source is client else client).sendall(data.replace(b"/preview ", b"/missing "))
+            if source is client and b" HTTP/1.1\r\n" in data:
+                is_preview = b"/preview " in data
+            elif source is daemon and is_preview:
+                data = re.sub(rb"^HTTP/1.1 \d+", b"HTTP/1.1 200", data)
+            (daemon if source is client else client).sendall(data)
 
 
 def serve(listener: socket.socket) -> None:

@@ -8,11 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "placement/placement.h"
 
 static const struct ppn_profile every_profile = {.arch = "x86_64",
                                                  .version = "1",
+                                                 .features = PPN_FEATURES_ALL,
                                                  .cpus = 8,
                                                  .memory_total_bytes = 8192 * PLACEMENT_MIB,
                                                  .disk_total_bytes = 100000 * PLACEMENT_MIB,

@@ -6,7 +6,7 @@
  * with a write queue, peer connections, and a hypervisor whose machines outlive the agent and never
  * move. */
 
-#include "fleet/fleet.h"
+#include "pool/fleet/fleet.h"
 #include "world.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "../support/chance.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "control_internal.h"
 
 /* What all parts of the scenario use, and the disk under fleet. */

@@ -6,8 +6,8 @@
 
 #include "../support/chance.h"
 #include "../support/log_sync.h"
-#include "admission/sync.h"
-#include "base/assert.h"
+#include "pool/admission/sync.h"
+#include "lib/base/assert.h"
 #include "control_internal.h"
 #include "control_log_internal.h"
 

@@ -3,7 +3,7 @@
 
 /* Shared by control_log.c (what machines do) and control_log_people.c (what people do). */
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 #include "control_internal.h"
 #include "control_log.h"
 

@@ -3,9 +3,9 @@
 
 #include "../support/chance.h"
 #include "../support/entries.h"
-#include "admission/author.h"
-#include "base/assert.h"
-#include "base/hash.h"
+#include "pool/admission/author.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 #include "control_log_internal.h"
 
 /* ---- stubs ---- */

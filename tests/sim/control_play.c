@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "../support/chance.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "control_faults.h"
 #include "control_internal.h"
 #include "control_log.h"

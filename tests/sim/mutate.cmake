@@ -3,6 +3,9 @@
 # Copies the sources of a core and gives each rule a switch there: while `mutant` has the number of
 # the rule, the text given here replaces the expression (between @ and @ where it needs words around it to be found).
 # The product has no trace of it. A rule that is not found where this looks for it ends the build.
+#
+# The core's assertions are checked only while no rule is broken. So each mutant still proves that the simulator's own
+# checks, which see all machines, notice it.
 set(number 0)
 set(names "\"none\"")
 
@@ -35,8 +38,14 @@ endmacro()
 
 function(write_mutants)
     list(REMOVE_DUPLICATES files)
+    set(head [[
+#include "lib/base/assert.h"
+#include "mutants.h"
+#undef PPN_ASSERT
+#define PPN_ASSERT(rule) (mutant != 0 || (rule) ? (void)0 : ppn_assert_failed(#rule, __FILE__, __LINE__))
+]])
     foreach(file ${files})
-        file(WRITE ${TO}/${file} "#include \"mutants.h\"\n${${file}}")
+        file(WRITE ${TO}/${file} "${head}${${file}}")
     endforeach()
     file(WRITE ${TO}/mutants.h "#pragma once\n\nextern int mutant; /* 0: none */\n#define MUTANT_NAMES ${names}\n")
 endfunction()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "paths_world_internal.h"
 
 struct paths_world *paths_world_new(uint64_t seed, FILE *story)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 enum { HEADERS = 28, HOPS_MAX = 4, LAN_US = 500, JITTER_US = 3000 };
 

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "base/facts.h"
-#include "base/random.h"
-#include "base/time.h"
+#include "lib/model/facts.h"
+#include "lib/base/random.h"
+#include "lib/base/time.h"
 
 enum {
     NET_INTERNET = 0, /* segment 0; router R's own is R + 1 */

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "paths_world.h"
 
 enum {
@@ -245,6 +245,9 @@ void paths_play(const struct scenario_options *options, struct scenario_result *
         nodes = NODES_LEAST + below(&p, NODES_SPAN);
     w->net.loss_per_million = options->loss_per_million;
     build(&p, nodes);
+    w->probe_ms = options->seed % 4 == 2 ? 3500 : 0;
+    for (uint32_t i = 0; i < nodes; i += 2)
+        w->nodes[i].never_quiet = options->seed % 8 == 6;
     result->join_ms = until(&p, false, SETTLE_S);
     int64_t seconds = options->minutes > 0 ? (int64_t)options->minutes * 60 : BREAK_S;
     struct ppn_instant end = ppn_after(w->net.now, ppn_seconds(seconds));

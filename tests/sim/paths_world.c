@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 /* What a packet says; words[0] of a net_packet. */
 enum word {
@@ -18,7 +18,9 @@ enum word {
     SAY_BIND,
     SAY_BOUND,
     SAY_MAILBOX,
-    SAY_MAILBOX_IS
+    SAY_MAILBOX_IS,
+    SAY_GOSSIP_PING,
+    SAY_GOSSIP_ACK
 };
 enum { W_WORD, W_FROM, W_TO, W_NONCE, W_COUNTER, W_ARGUMENT, W_RELAY };
 
@@ -58,6 +60,8 @@ static void say(struct paths_world *w, uint32_t a, uint32_t b, struct net_packet
     packet->from.port = NET_HOME_PORT;
     if (packet->size == 0)
         packet->size = SMALL;
+    if (paths_link(w, a, b)->cut && to->port == NET_HOME_PORT)
+        return;
     net_send(&w->net, a, packet);
 }
 
@@ -114,6 +118,7 @@ static const char *cause(const struct path_event *event, bool had, bool has)
         [PATH_WIREGUARD] = "WireGuard follows the peer's packets",
         [PATH_PROBE_REQUESTED] = "the peer says that it moved",
         [PATH_NETWORK_CHANGED] = "its own network changed, or it slept",
+        [PATH_GOSSIP] = "pings on the old path got no answer",
     };
     if (event->kind == PATH_PONG && had && has)
         return "a ping was answered there, and this path is better";
@@ -146,6 +151,7 @@ static void ask(struct paths_world *w, uint32_t a, uint32_t b, const struct path
 {
     struct net_packet packet = {.size = update->size};
     count_request(w, a, b);
+    w->request_bytes += update->size > 0 ? update->size : SMALL;
     packet.words[W_NONCE] = update->nonce;
     if (update->kind == PATH_SEND_PING) {
         say(w, a, b, &packet, SAY_PING, &update->to);
@@ -162,6 +168,8 @@ static void step(struct paths_world *w, uint32_t a, uint32_t b, const struct pat
     struct paths_link *link = paths_link(w, a, b);
     struct path was = link->core;
     w->steps++;
+    if (w->nodes[a].never_quiet)
+        link->core.quiet.from = PPN_NEVER;
     enum ppn_error error = path_step(&link->core, w->net.now, event, &updates);
     PPN_ASSERT(error == PPN_OK);
     for (size_t i = 0; i < updates.count; i++) {
@@ -189,6 +197,46 @@ static void step(struct paths_world *w, uint32_t a, uint32_t b, const struct pat
     tell(w, a, b, event);
 }
 
+/* ---- gossip ---- */
+
+static void say_gossip(struct paths_world *w, uint32_t a, uint32_t b, enum word word)
+{
+    struct paths_link *link = paths_link(w, a, b);
+    link->tx_bytes += GOSSIP_BYTES;
+    say(w, a, b, &(struct net_packet){.size = GOSSIP_BYTES}, word, &link->endpoint);
+}
+
+/* As in src/gossip, the two sides share one probe, whose PING is repeated until it is answered. */
+static void probe(struct paths_world *w, uint32_t a, uint32_t b)
+{
+    struct paths_link *link = paths_link(w, a, b);
+    if (ppn_due(link->probe_at, w->net.now)) {
+        int64_t spread = (int64_t)ppn_random_below(&w->net.random, (uint64_t)w->probe_ms / 5);
+        link->probe_at = ppn_after(w->net.now, ppn_ms(w->probe_ms * 9 / 10 + spread));
+        link->tries_left = GOSSIP_TRIES;
+    }
+    if (link->tries_left == 0)
+        return;
+
+    link->tries_left--;
+    say_gossip(w, a, b, SAY_GOSSIP_PING);
+    step(w, a, b, &(struct path_event){.kind = PATH_GOSSIP, .gossip = PATH_GOSSIP_PING_SENT});
+}
+
+static void at_gossip(struct paths_world *w, uint32_t a, uint32_t b, enum word word)
+{
+    struct paths_link *link = paths_link(w, a, b);
+    struct path_event event = {.kind = PATH_GOSSIP, .gossip = PATH_GOSSIP_ACK_RECEIVED};
+    if (word == SAY_GOSSIP_PING) {
+        event.gossip = PATH_GOSSIP_PING_RECEIVED;
+        link->probe_at = ppn_after(w->net.now, ppn_ms(w->probe_ms));
+        say_gossip(w, a, b, SAY_GOSSIP_ACK);
+    } else {
+        link->tries_left = 0;
+    }
+    step(w, a, b, &event);
+}
+
 /* ---- what nodes say of themselves ---- */
 
 static bool punchable(const struct paths_node *node)
@@ -203,6 +251,7 @@ static void offer(struct paths_world *w, uint32_t a, uint32_t b)
     const struct paths_node *peer = &w->nodes[b];
     struct ppn_endpoint own = w->net.hosts[b].address;
     own.port = NET_HOME_PORT;
+    event.candidates.behind_nat = !w->nodes[a].is_public;
     list[event.candidates.count++] =
         (struct path_endpoint){.class = peer->is_public ? PATH_PUBLIC : PATH_LAN, .endpoint = own};
     if (!peer->is_public && punchable(peer))
@@ -298,6 +347,8 @@ static void at_wireguard(struct paths_world *w, uint32_t a, uint32_t b,
     if (link->talks && gap.ns > link->gap.ns)
         link->gap = gap;
     link->heard_at = w->net.now;
+    if (packet->words[W_WORD] >= SAY_GOSSIP_PING)
+        at_gossip(w, a, b, (enum word)packet->words[W_WORD]);
     if (packet->words[W_WORD] != SAY_PROBE_REQUEST ||
         ppn_before(w->net.now, ppn_after(link->probe_requested_at, ppn_seconds(1))))
         return;
@@ -352,6 +403,8 @@ static void at_answer(struct paths_world *w, uint32_t a, uint32_t b,
     case SAY_PING:
     case SAY_BIND:
     case SAY_MAILBOX:
+    case SAY_GOSSIP_PING:
+    case SAY_GOSSIP_ACK:
         return;
     }
     step(w, a, b, &event);
@@ -374,7 +427,8 @@ static void at_host(struct paths_world *w, uint32_t host, struct net_packet *pac
     }
     if (to != host)
         return; /* somebody else's 192.168.1.N */
-    if (packet->words[W_WORD] == SAY_DATA || packet->words[W_WORD] == SAY_PROBE_REQUEST)
+    if (packet->words[W_WORD] == SAY_DATA || packet->words[W_WORD] == SAY_PROBE_REQUEST ||
+        packet->words[W_WORD] >= SAY_GOSSIP_PING)
         at_wireguard(w, host, from, packet);
     else if (packet->words[W_WORD] == SAY_PING)
         at_ping(w, host, from, packet);
@@ -402,7 +456,10 @@ void paths_say_something(struct paths_world *w, uint32_t a, uint32_t b)
 {
     struct paths_link *link = paths_link(w, a, b);
     struct net_packet packet = {.size = 160};
-    if (!link->has_endpoint || (!link->talks && link->turn++ % (GOSSIP_MS / TALK_MS) != 0))
+    if (link->has_endpoint && w->probe_ms > 0)
+        probe(w, a, b);
+    if (!link->has_endpoint ||
+        (!link->talks && (w->probe_ms > 0 || link->turn++ % (GOSSIP_MS / TALK_MS) != 0)))
         return;
     link->tx_bytes += packet.size;
     say(w, a, b, &packet, SAY_DATA, &link->endpoint);

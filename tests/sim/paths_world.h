@@ -22,7 +22,10 @@ struct paths_link {
     uint64_t tx_bytes, rx_bytes;
     bool talks; /* ten packets a second, else one now and then */
     uint32_t turn;
-    struct ppn_duration gap; /* longest silence of a talking pair since it was last cleared */
+    struct ppn_instant probe_at; /* of the next gossip probe */
+    uint32_t tries_left;         /* of the gossip probe that is under way */
+    bool cut;                    /* packets to the peer are lost unless they go through a relay */
+    struct ppn_duration gap;     /* longest silence of a talking pair since it was last cleared */
     struct ppn_instant window_from;
     uint32_t asked, asked_most; /* requests within one second */
     enum path_class told;
@@ -34,6 +37,7 @@ struct paths_node {
     bool up, is_public;
     struct relay *relay; /* NULL: none, or it is down */
     bool relays;         /* announces one */
+    bool never_quiet;    /* it pings at the full rate, as 0.6.0 does */
     uint64_t counter;
     struct ppn_endpoint seen_by_node, seen_by_relay;
     struct paths_link links[PATHS_NODES_MAX];
@@ -43,6 +47,8 @@ struct paths_world {
     struct net net;
     FILE *story; /* or NULL */
     uint32_t count;
+    int64_t probe_ms; /* between two gossip probes of a pair; 0: one-way packets instead */
+    uint64_t request_bytes;
     struct paths_node nodes[PATHS_NODES_MAX];
     uint64_t trace, steps, requests, moves;
     uint32_t broken;

@@ -15,7 +15,9 @@ enum {
     WG_SET_MS = 20,
     READ_MS = 2000,
     TALK_MS = 100,
-    GOSSIP_MS = 15000
+    GOSSIP_MS = 15000,
+    GOSSIP_TRIES = 5,
+    GOSSIP_BYTES = 112
 };
 
 enum event {

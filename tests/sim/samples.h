@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 enum { SAMPLES_MAX = 4096 };
 

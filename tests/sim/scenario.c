@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "../support/chance.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "control_play.h"
 #include "paths_play.h"
 #include "samples.h"

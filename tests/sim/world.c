@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/hash.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 #include "gossip/item.h"
 #include "world_heap.h"
 #include "world_internal.h"

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "gossip/gossip.h"
 
 enum {

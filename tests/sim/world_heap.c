@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 static bool event_before(const struct world_event *a, const struct world_event *b)
 {

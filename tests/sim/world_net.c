@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "../support/chance.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "world_heap.h"
 #include "world_internal.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "gossip/internal.h"
 #include "world_internal.h"
 

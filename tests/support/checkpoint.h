@@ -7,9 +7,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "backup/restic/restic_checkpoint.h"
-#include "backup/restic/restic_pieces.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
+#include "services/backup/restic/restic_checkpoint.h"
+#include "services/backup/restic/restic_pieces.h"
 
 enum { CHECKPOINT_FIELD_BYTES = 20, CHECKPOINT_BYTES = 52, CHECKPOINT_DISK_PIECES = 4096 };
 

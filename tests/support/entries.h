@@ -3,7 +3,7 @@
 
 /* Makes entries with one signer through admission_make. */
 
-#include "admission/author.h"
+#include "pool/admission/author.h"
 
 static inline enum ppn_error
 admission_make_admin_add(const struct admission *log, const struct admission_signer *admin,

@@ -3,7 +3,7 @@
 
 /* Names and sums for the traces and invariants of the fleet core. */
 
-#include "fleet/fleet.h"
+#include "pool/fleet/fleet.h"
 
 static inline const char *fleet_name_at(const char *const *names, size_t count, unsigned index)
 {

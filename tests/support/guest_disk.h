@@ -4,8 +4,8 @@
 /* Stands in for libguestfs below the parsers of ppn-files; tests/system/backup/files runs the real one.
  * The disk has its root on /dev/sda1, and also /dev/sda2 and one logical volume. */
 
-#include "base/slice.h"
-#include "files/reader/files_guest.h"
+#include "lib/base/slice.h"
+#include "services/files/reader/files_guest.h"
 
 /* `label` is that of /dev/sda2, as blkid prints it. The result is valid until the next call. */
 const struct files_guest *guest_disk_find(struct ppn_slice fstab, const char *label,

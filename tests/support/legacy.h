@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "daemon/migrate.h"
+#include "lib/base/assert.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 
 /* An accepted record can be written and read again, and never leads to the loss of a disk. */
 static inline bool check_legacy_record(struct ppn_slice bytes)

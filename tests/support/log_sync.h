@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "admission/state.h"
-#include "admission/sync.h"
+#include "pool/admission/state.h"
+#include "pool/admission/sync.h"
 
 /* Whether the sender of `have` has an entry that this log lacks. */
 static inline bool admission_sync_wanted(const struct admission *log,

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "upgrade/core/feed_signature.h"
+#include "services/upgrade/core/feed_signature.h"
 
 static inline struct feed_key minisign_pair(uint8_t number, uint8_t *secret)
 {

@@ -7,7 +7,7 @@ apply_file() { # NUMBER-OF-VMS
     echo "vms:"
     for i in $(seq "$1"); do
         printf '  v%d:\n' "$i"
-        printf '    %s\n' "image: halt" "memory: 32M" "cpus: 1" "disk: 16M" "allow-emulation: true" "no-copy: true" \
+        printf '    %s\n' "image: halt" "memory: 32M" "cpus: 1" "disk: 16M" "allow-emulation: true" "no-replica: true" \
             "node: n$((i % 3 + 1))" "tags: [bench, set-$((i % 5))]"
         [ $((i % 5)) != 0 ] || echo "    ports: [{port: '$((8000 + i)):80', node: n1}]"
     done

@@ -104,7 +104,7 @@ def user_data(work: str) -> str:
 
 
 def make_vm(name: str, *options: str) -> str:
-    ppn("run", "tiny", "--memory", "192M", "--disk", "2G", "--allow-emulation", "--node", "n1", "--no-copy",
+    ppn("run", "tiny", "--memory", "192M", "--disk", "2G", "--allow-emulation", "--node", "n1", "--no-replica",
         "--name", name, *options)
     return str(vm_named(name)["id"])
 

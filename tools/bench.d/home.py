@@ -57,7 +57,7 @@ def measure(binaries: pathlib.Path, count: int, seconds: int) -> dict[str, float
     """The CPU time with the page closed and open, and the bytes that it receives, each for one minute."""
     until("the replicas", lambda: all_replicated(count))
     time.sleep(SETTLE_S)
-    said = output("node", "web/browser/bench-home.ts", binaries.parent / "share/ppn/web",
+    said = output("node", "tests/browser/measure/bench-home.ts", binaries.parent / "share/ppn/web",
                   binaries / "ppn", LAB / "nodes/n1/ppn.sock", daemon("n1").name, seconds)
     return {key: value * 60 / seconds for key, value in json.loads(said).items()}
 

@@ -104,7 +104,7 @@ class Cluster:
 @contextlib.contextmanager
 def cluster(work: pathlib.Path) -> Iterator[Cluster]:
     """The lab must be up. Each member has its own file system, like each of PPN's nodes."""
-    subprocess.run(["tools/cached-image", ARCHIVE, "image-root", "trixie", PACKAGES], check=True)
+    subprocess.run(["tools/images/cached-image", ARCHIVE, "image-root", "trixie", PACKAGES], check=True)
     made = Cluster(work / "incus")
     made.root.mkdir()
     subprocess.run(["tar", "-xf", ARCHIVE, "-C", made.root], check=True)

@@ -3,20 +3,25 @@
 
 Started by tools/bench with PPN_LAB_NAME set. A veth stands for each VM's card, because an emulated guest would
 measure QEMU. It has the name and the addresses of the card of a VM that ran here, so the running ppn-node gives it
-its routes, and the rules of the VM apply to it."""
+its routes, and the rules of the VM apply to it.
+
+Without the kernel's WireGuard, both tunnels use Debian 13's wireguard-go, because Debian 12's has no offloads."""
 
 import argparse
+import contextlib
 import json
 import os
 import statistics
 import subprocess
 import sys
+import tarfile
 import time
 
 LAB = "tools/lab"
 SPACE = "ppn-" + os.environ["PPN_LAB_NAME"] + "-"
 NODES = {"n1": "n3", "n2": "n4"}  # and where the other end of the card is
 PROMISED = 0.95
+ARCHIVE = "build/images/wireguard-go.tar"
 
 PEER = r"""
 import socket, sys, time
@@ -59,6 +64,24 @@ def until(seconds, what, function):
     return value
 
 
+def use_debian_13(folder: str) -> None:
+    """The lab mounts the folder on /usr/local/sbin, where its daemons look for programs first."""
+    run("tools/images/cached-image", ARCHIVE, "image-root", "trixie", "wireguard-go")
+    os.mkdir(folder)
+    with tarfile.open(ARCHIVE) as archive, open(folder + "/wireguard-go", "wb") as program:
+        program.write(archive.extractfile("./usr/bin/wireguard-go").read())
+    os.chmod(program.name, 0o755)
+    os.environ["PPN_LAB_SBIN"] = folder
+
+
+def check_programs(folder: str) -> None:
+    for node in NODES:
+        for pid in run("ip", "netns", "pids", SPACE + node).split():
+            with contextlib.suppress(FileNotFoundError), open(f"/proc/{pid}/comm") as name:  # it may have ended
+                if name.read() == "wireguard-go\n" and not os.path.samefile(f"/proc/{pid}/exe", folder + "/wireguard-go"):
+                    sys.exit(f"bench: {node} does not run Debian 13's wireguard-go")
+
+
 def card(node, machine):
     """Lets a VM run for a moment, and puts a veth in the place of its card. Returns its addresses."""
     on("n1", "ppn", "run", "tiny", "--memory", "192M", "--allow-emulation", "--name", "vm-" + node, "--node", node)
@@ -89,7 +112,7 @@ def plain():
     for node in NODES:
         if subprocess.run(["ip", "-n", SPACE + node, "link", "add", "plain", "type", "wireguard"],
                           capture_output=True).returncode != 0:
-            on(node, "wireguard-go", "plain")
+            on(node, "/usr/local/sbin/wireguard-go", "plain")
         secret = run("wg", "genkey")
         keys[node] = run("wg", "pubkey", input=secret).strip()
         on(node, "wg", "set", "plain", "listen-port", "51800", "private-key", "/dev/stdin", input=secret)
@@ -138,10 +161,12 @@ def main():
     parser = argparse.ArgumentParser(prog="tools/bench network")
     parser.add_argument("--bin", required=True)
     parser.add_argument("--image", required=True)
+    parser.add_argument("--work", required=True)
     parser.add_argument("--runs", type=int, default=15)
     parser.add_argument("--seconds", type=float, default=1)
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
+    use_debian_13(options.work + "/sbin")
     run(LAB, "up", "--nodes", "2", "--bin", options.bin)
     on("n1", "ppn", "image", "add", options.image, "--name", "tiny")
     for machine in NODES.values():
@@ -153,6 +178,7 @@ def main():
             until(20, f"{address} does not answer", lambda: subprocess.run(
                 ["ip", "netns", "exec", SPACE + sender, "ping", "-c", "1", "-W", "1", address],
                 capture_output=True).returncode == 0)
+    check_programs(options.work + "/sbin")
     good = True
     answer = {"schema": 1, "bench": "network", "runs": options.runs}
     print(f"{'':24} {'Mbit/s':>8} {'CPU ns/byte':>12}   (medians of {options.runs} runs)")

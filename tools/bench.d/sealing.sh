@@ -29,12 +29,12 @@ median() { printf '%s\n' "$@" | sort -n | sed -n "$((($# + 1) / 2))p"; }
 
 up 2 --kvm none >/dev/null
 halting_image n1 >/dev/null
-encryption_on n1 --new-paper
+encryption_on n1 --new-recovery-phrase
 boots_os n2
 seal n2
 sees_sealing n2 n2 sealed
 for vm in encrypted:--encrypt sealed:--isolation=sealed; do
-    on n2 ppn run tiny --memory 64M --disk 128M --allow-emulation --node n2 --no-copy --name "${vm%:*}" "${vm#*:}" >/dev/null 2>&1 ||
+    on n2 ppn run tiny --memory 64M --disk 128M --allow-emulation --node n2 --no-replica --name "${vm%:*}" "${vm#*:}" >/dev/null 2>&1 ||
         fail "ppn run ${vm#*:}"
     on n2 ppn kill "${vm%:*}" >/dev/null && within 30 vm_is n2 "${vm%:*}" stopped
 done

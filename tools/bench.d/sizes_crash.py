@@ -64,7 +64,7 @@ def crashed_target(bench: Bench) -> None:
     lab("start", "n2")
     if bench.kind == "encrypted":  # a machine that starts alone needs the recovery phrase
         subprocess.run([sys.executable, "tests/lib/phrase_terminal.py", bench.work / "paper", "tools/lab", "exec", "n2",
-                        "ppn", "unlock", "--paper"], check=True, stdout=subprocess.DEVNULL)
+                        "ppn", "unlock", "--recovery-phrase"], check=True, stdout=subprocess.DEVNULL)
     until("the failover", lambda: succeeds("n2", "takeover", "n1", "--yes"))
     until("the guest", lambda: field("web", "state", "n2") == "running")
     bench.report("failover after a crash mid-update, read / data", use_of_node("n2").read_bytes / bench.data_bytes,

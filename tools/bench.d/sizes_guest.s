@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 # A guest of one sector that changes its disk. "<N>" on its console fills MiB number N with pseudo-random data, and is
-# answered with "=", or with "!" after an error. "<N." fills only the last 4 KiB of that MiB. The guest switches off at
-# the power button.
+# answered with "=", or with "!" after an error. "<N." fills only the last 4 KiB of that MiB, and "<N+" fills the MiB
+# in writes of 4 KiB. The guest switches off at the power button, unless "<!" has made it hang.
         .code16
         .set SERIAL, 0x3f8
         .set ACPI, 0x600
@@ -28,6 +28,10 @@ digit:  call get
         je write
         cmp $'.', %al
         je block
+        cmp $'+', %al
+        je append
+        cmp $'!', %al
+        je hang
         sub $'0', %al
         cmp $9, %al
         ja next
@@ -36,6 +40,15 @@ digit:  call get
         add %eax, %ebx
         jmp digit
 
+hang:   mov $'=', %al
+        mov $SERIAL, %dx
+        out %al, %dx
+1:      hlt
+        jmp 1b
+
+append: shl $11, %ebx
+        mov $8, %ebp
+        jmp 3f
 block:  shl $11, %ebx
         add $2048 - 8, %ebx
         mov $8, %ebp

@@ -52,17 +52,26 @@ def assemble_guest() -> pathlib.Path:
     return LAB / "guest.raw"
 
 
-def sector_writes(node: str, at_mib: int, small: bool = False) -> bool:
-    """Asks sizes_guest.s to overwrite one MiB, or 4 KiB of it. A guest that is still booting does not answer."""
+def sector_asks(node: str, requests: list[str], timeout_s: float = 5) -> bool:
+    """Whether sizes_guest.s carries out all requests. A guest that is still booting does not answer."""
     with subprocess.Popen(["tools/lab", "exec", node, "--", "ppn", "console", "web"], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as console:
         assert console.stdin and console.stdout
         with contextlib.suppress(BrokenPipeError):
-            os.write(console.stdin.fileno(), f"<{at_mib}{'.' if small else '>'}".encode())
+            os.write(console.stdin.fileno(), "".join(requests).encode())
 
-        answer = os.read(console.stdout.fileno(), 4096) if select.select([console.stdout], [], [], 5)[0] else b""
+        answers = b""
+        while answers.count(b"=") < len(requests) and select.select([console.stdout], [], [], timeout_s)[0]:
+            answers += (more := os.read(console.stdout.fileno(), 4096))
+            if not more:
+                break
         console.terminate()
-    return b"=" in answer
+    return answers.count(b"=") >= len(requests)
+
+
+def sector_writes(node: str, at_mib: int, small: bool = False) -> bool:
+    """Asks the guest to overwrite one MiB, or 4 KiB of it."""
+    return sector_asks(node, [f"<{at_mib}{'.' if small else '>'}"])
 
 
 @contextlib.contextmanager
@@ -112,8 +121,8 @@ class Bench:
             yield
 
     def run(self, name: str, *options: str) -> None:
-        ppn("run", "tiny", "--name", name, "--node", "n1", "--memory", f"{MEMORY_MIB}M", "--user", "root", "--no-copy",
-            "--disk", f"{DATA_AT_MIB + self.mib}M", "--allow-emulation", *options)
+        ppn("run", "tiny", "--name", name, "--node", "n1", "--memory", f"{MEMORY_MIB}M", "--user", "root",
+            "--no-replica", "--disk", f"{DATA_AT_MIB + self.mib}M", "--allow-emulation", *options)
 
     def disk(self) -> pathlib.Path:
         return self.folders["n1"] / "vms" / str(field("web", "id")) / "disk.qcow2"

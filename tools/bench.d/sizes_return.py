@@ -29,7 +29,7 @@ def returning(bench: Bench) -> None:
     until("the failover", lambda: succeeds_on_n2("takeover", "n1", "--yes"))
     if bench.kind == "encrypted":  # one machine alone cannot open the VM's key
         subprocess.run([sys.executable, "tests/lib/phrase_terminal.py", bench.work / "paper", "tools/lab", "exec", "n2",
-                        "ppn", "unlock", "--paper"], check=True, stdout=subprocess.DEVNULL)
+                        "ppn", "unlock", "--recovery-phrase"], check=True, stdout=subprocess.DEVNULL)
 
     # Both machines may read before the meter can start, so their counters are taken separately.
     before = use_of_node("n2")

@@ -45,7 +45,7 @@ def snapshot(bench: Bench) -> None:
 
 def install_app(bench: Bench) -> None:
     files = {"name": "web", "scripts/setup": "true", "scripts/check": "true", "scripts/update": overwrite(bench),
-             "ppn-app": pathlib.Path("src/app/ppn-app.sh").read_text()}
+             "ppn-app": pathlib.Path("src/services/app/ppn-app.sh").read_text()}
     for name, text in files.items():
         subprocess.run(["tools/lab", "exec", "n1", "--", "ppn", "ssh", "web",
                         f"mkdir -p /srv/new/scripts && cat >/srv/new/{name}"], input=text + "\n", text=True, check=True)

@@ -76,7 +76,7 @@ def changes_of_state() -> int:
 
 def small_guest(name: str, node: str, *protection: str) -> Turn:
     """A running sync_guest.s."""
-    ppn("run", "sector", "--name", name, "--node", node, "--memory", "32M", "--disk", "64M", "--no-copy",
+    ppn("run", "sector", "--name", name, "--node", node, "--memory", "32M", "--disk", "64M", "--no-replica",
         "--allow-emulation")
     ppn("protect", name, "--on", "n2", "--every", "1d", *protection)
     console = subprocess.Popen(["tools/lab", "exec", node, "--", "ppn", "console", name], text=True, errors="replace",
@@ -94,7 +94,7 @@ def small_guest(name: str, node: str, *protection: str) -> Turn:
 
 def linux_guest(name: str, node: str, *protection: str) -> Writer:
     ppn("run", "tiny", "--name", name, "--node", node, "--memory", "192M", "--disk", "512M", "--user", "root",
-        "--no-copy", "--allow-emulation", "--wait-ready")
+        "--no-replica", "--allow-emulation", "--wait-ready")
     subprocess.run(["tools/lab", "exec", "n1", "--", "ppn", "ssh", name, "cat >/tmp/writer; chmod +x /tmp/writer"],
                    input=WRITER.read_bytes(), check=True)
     writer = Writer("ppn", "ssh", name, "/tmp/writer /dev/vda")
@@ -219,20 +219,7 @@ def fast_disk(options: argparse.Namespace) -> None:
     report("longest stall when the target is cut off, s", max(stalls), f"the shortest {min(stalls):.2f}", most=2)
 
 
-def beside_release(options: argparse.Namespace) -> None:
-    release = subprocess.check_output(["tools/build-release", "0.4.0-dev"], text=True).strip()
-    pool(options)
-    lab("stop", "n3")
-    (LAB / "bin/ppn-node").unlink()
-    (LAB / "bin/ppn-node").symlink_to(f"{release}/bin/ppn-node")
-    lab("start", "n3")
-    await_pool()
-    new, old = in_turns([small_guest("new", "n1"), small_guest("old", "n3")], 200)
-    report("4 KiB and flush without --sync, speed / 0.4.0-dev", old / new, f"{new * 1e3:.3f}, {old * 1e3:.3f} ms",
-           least=0.95)
-
-
-PARTS = {"slow-disk": slow_disk, "fast-disk": fast_disk, "release": beside_release}
+PARTS = {"slow-disk": slow_disk, "fast-disk": fast_disk}
 
 
 def main() -> int:

@@ -15,7 +15,7 @@ takeover_once() { # WORK-FOLDER PROGRAM-FOLDER DATA-MIB -> ms
     local pids started disks
     lab up --nodes 3 --kvm none --bin "$2" >/dev/null 2>&1 || { echo "bench: the lab did not come up" >&2; return 1; }
     on n1 ppn image add "$1/halt.raw" --name halt >/dev/null 2>&1 &&
-        on n1 ppn run halt --memory 32M --disk $(($3 * 4))M --allow-emulation --name web --node n1 --no-copy \
+        on n1 ppn run halt --memory 32M --disk $(($3 * 4))M --allow-emulation --name web --node n1 --no-replica \
             >/dev/null 2>&1 && on n1 ppn kill web >/dev/null &&
         takeover_wait n1 web '.state == "stopped"' || return 1
     disks=("/run/ppn-lab/$PPN_LAB_NAME"/nodes/n1/state/vms/*/disk.qcow2)

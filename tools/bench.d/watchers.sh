@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash
 # Sourced by tools/bench: the memory that the requests of an open web UI cost ppn-node. The daemons are real, and share
-# 1,000 VMs that do not exist (tests/lib/crowded.c).
+# 1,000 VMs that do not exist (tools/bench.d/crowded.c).
 
 watchers_get() { curl -sf --unix-socket "/run/ppn-lab/$PPN_LAB_NAME/nodes/n1/ppn.sock" "http://ppn/v1/$1" "${@:2}"; }
 watchers_kib() { awk -v field="$2:" '$1 == field {print $2}' "/proc/$1/status"; } # PID FIELD

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash
 # Installs the Debian systems that a release is built in, and built from.
-# shellcheck source=tools/guest/debian-sources
-. "${BASH_SOURCE[0]%/*}/../guest/debian-sources"
+# shellcheck source=tools/images/guest/debian-sources
+. "${BASH_SOURCE[0]%/*}/../images/guest/debian-sources"
 
 build_sources() { # SUITE
     [ -n "${PPN_DEBIAN_MIRROR-}" ] || { debian_sources "$1" && return; }

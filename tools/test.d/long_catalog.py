@@ -1,6 +1,7 @@
 """The long tests as CTest knows them, each with a checksum of its own files."""
 import hashlib
 import json
+import os
 import re
 import subprocess
 from functools import cache
@@ -23,10 +24,11 @@ def files_named_in(path: Path) -> set[Path]:
     if path.suffix in (".md", ".c", ".tsv"):
         return set()
     text = re.sub(r"(?m)^\s*#.*", "", path.read_text(errors="replace"))
-    names = re.findall(r"\b(?:tests/(?:lib|support)|web/browser|docs|recipes)/[\w./-]+|README\.md", text)
-    names += ["tests/" + name for name in re.findall(r"\.\./(lib/[\w./-]+)", text)]
-    for module in re.findall(r'(?m)^(?:from|import) (\w+)|from "\./([\w-]+)', text):
-        names += [f"{path.parent}/{''.join(module)}{path.suffix}"]
+    names = re.findall(r"\b(?:tests/(?:[\w/]+/)?lib|tests/(?:support|browser)|docs|recipes)/[\w./-]+|README\.md", text)
+    names += [os.path.normpath(path.parent / name) for name in re.findall(r'(?:\)/|from ")([\w./-]+\.\w+)', text)]
+    names += ["tests/browser/" + name for name in re.findall(r"\bbrowse ([\w/-]+\.ts)", text)]
+    for module in re.findall(r"(?m)^(?:from|import) (\w+)", text):
+        names += [f"{path.parent}/{module}.py"]
     return {file for name in names for file in (Path(name), *Path(name).glob("*.py")) if file.is_file()}
 
 

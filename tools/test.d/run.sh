@@ -1,4 +1,4 @@
-# Sourced by tools/test: running tests so that tools/test-summary finds their results in $results.
+# Sourced by tools/test: running tests so that tools/test.d/summary finds their results in $results.
 # shellcheck disable=SC2154 # tools/test sets $results
 
 # Notes how long COMMAND took. Its CPU time excludes processes that it did not wait for, such as daemons and QEMU.

@@ -95,32 +95,6 @@ function contents(pages: Page[], readme: string): string {
 }
 
 /**
- * Keeps the addresses of earlier releases working. A renamed heading also gets its old anchor. A page or section that has moved
- * to another page leaves a link behind, because a page without scripts cannot redirect by anchor.
- * @param table the text of docs/moved.tsv
- */
-function keepOldLinks(pages: Page[], table: string): void {
-  for (const line of table.split("\n").filter((text) => /^[^#]/.test(text))) {
-    const [from = "", to = ""] = line.split("\t").map(servedName);
-    const [oldName = "", oldAnchor] = from.split("#");
-    const [newName, newAnchor] = to.split("#");
-    const source = pages.find(({ name }) => name === oldName);
-    const target = pages.find(({ name }) => name === newName);
-    if (!target) throw new Error(`docs/moved.tsv: ${to} does not exist`);
-
-    const link = `<a href="/help/${to}">${escape(target.title)}</a>`;
-    const heading = new RegExp(newAnchor ? `<h\\d id="${newAnchor}">` : "<h1.*?>");
-    if (!heading.test(target.body)) throw new Error(`docs/moved.tsv: the heading ${to} does not exist`);
-
-    if (!oldAnchor)
-      pages.push({ name: oldName, title: "Page moved", body: `<h1>Page moved</h1>\n<p>This page is now part of ${link}.</p>\n` });
-    else if (source === target) target.body = target.body.replace(heading, `$&<span id="${oldAnchor}"></span>`);
-    else if (source) source.body += `<p class="moved" id="${oldAnchor}">The section that you are looking for is now in ${link}.</p>\n`;
-    else throw new Error(`docs/moved.tsv: ${oldName} needs its own line, before the lines for its headings`);
-  }
-}
-
-/**
  * The files below /help, by their names there.
  * @param docs the folder docs/
  * @param style the address of the style sheet
@@ -145,7 +119,6 @@ export function helpFiles(docs: string, style: string): Map<string, string | Uin
   const served = new Map<string, string | Uint8Array>([
     ["index.html", page("Help", contents(pages, readFileSync(join(docs, "README.md"), "utf8")), style)],
   ]);
-  keepOldLinks(pages, readFileSync(join(docs, "moved.tsv"), "utf8"));
   for (const { name, title, body } of pages) served.set(name, page(title, body, style));
   for (const file of files.filter((name) => !name.endsWith(".md"))) served.set(file, readFileSync(join(docs, file)));
   return served;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AppAction, Port } from "../src/api/schema.ts";
-import { FOLDERS, PERSON } from "../browser/app-status.ts";
-import { problem, step } from "../browser/scenes.ts";
+import { FOLDERS, PERSON } from "../../tests/browser/stand-in/app-status.ts";
+import { problem, step } from "../../tests/browser/stand-in/scenes.ts";
 import { GIB } from "../src/lib/format.ts";
 import { officeHosts, publishedShare, type Reachable } from "../src/screens/app/office.ts";
 import {

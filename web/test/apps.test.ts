@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RECIPES } from "../browser/answers.ts";
-import { NOW } from "../browser/scenes.ts";
+import { RECIPES } from "../../tests/browser/stand-in/answers.ts";
+import { NOW } from "../../tests/browser/stand-in/scenes.ts";
 import type { Task, Vm } from "../src/api/schema.ts";
 import { vmState } from "../src/lib/states.ts";
 import { askedSettings, explain, DEFAULT_APP_FORM, lastWords, summary, textOf, upCommand, warnings } from "../src/screens/new/recipes.ts";

@@ -1,20 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasKvm, runsVms } from "../src/lib/states.ts";
+import { hasKvm } from "../src/lib/states.ts";
 import { opening } from "../src/screens/shared/encryption.ts";
 import { targetLimitation } from "../src/screens/vm/words.ts";
 import { named, poolOf } from "./pools.ts";
 
 const laptop = named(poolOf("three").machines, "office");
 const pi = { ...laptop, name: "pi", arch: "aarch64", runs_vms: false };
-
-test("runs_vms decides whether a machine runs VMs, with the architecture as a fallback", () => {
-  assert.deepEqual([pi, { ...pi, runs_vms: true }].map(runsVms), [false, true]);
-  assert.deepEqual(
-    [undefined, "", "x86_64", "aarch64"].map((arch) => runsVms({ ...laptop, arch })),
-    [true, true, true, false],
-  );
-});
 
 test("the KVM of an arm64 machine does not count", () => {
   assert.deepEqual([laptop, pi].map(hasKvm), [true, false]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readyFeed } from "../browser/scenes.ts";
+import { readyFeed } from "../../tests/browser/stand-in/scenes.ts";
 import { changesText, feedState, knownFirst, offerOf, proposed, sealedWarning, unwrapped } from "../src/screens/releases/feed.ts";
 import { named, poolOf } from "./pools.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FOLDERS } from "../browser/app-status.ts";
+import { FOLDERS } from "../../tests/browser/stand-in/app-status.ts";
 import type { Backup } from "../src/api/schema.ts";
 import { backupStates, diskFolder, itemFields, onDisk, readUrl, suggestedState, versionStates } from "../src/screens/app/states.ts";
 import { type Entry, upgradeGains } from "../src/screens/app/status.ts";

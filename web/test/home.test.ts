@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MINUTE, NOW, problem, type Scene, SCENES, step } from "../browser/scenes.ts";
+import { MINUTE, NOW, problem, type Scene, SCENES, step } from "../../tests/browser/stand-in/scenes.ts";
 import type { Machine, Problem, Task, Vm, WhatIf } from "../src/api/schema.ts";
 import { troubleFirst } from "../src/lib/states.ts";
 import { hostsOf, hostUrgency, vmUrgency } from "../src/screens/home/placement.ts";

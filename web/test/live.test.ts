@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { pool, watchPool } from "../src/store/live.ts";
+import { watchPool } from "../src/store/live.ts";
 
 function installPage(fetch: (url: string, options: { signal: AbortSignal }) => Promise<Response>): void {
   const window = new EventTarget();
@@ -50,25 +50,3 @@ test("exactly one hidden tab listens, even if they started together or one was c
     Object.assign(globalThis, { fetch });
   }
 });
-
-for (const status of [400, 403])
-  test(`the full event stream is used if an older machine refuses the brief one with status ${status}`, async () => {
-    const { fetch } = globalThis;
-    const asked: string[] = [];
-    const events = [{ type: "vm", vm: { id: "1", name: `after-${status}` } }, { type: "synced" }];
-    installPage((url) => {
-      asked.push(url);
-      const refusal = new Response(JSON.stringify({ error: { code: "invalid", message: "unknown parameter" } }), { status });
-      return Promise.resolve(url.includes("brief") ? refusal : new Response(events.map((event) => `${JSON.stringify(event)}\n`).join("")));
-    });
-
-    const close = watchPool();
-    try {
-      for (let tries = 0; pool.value.vms[0]?.name !== `after-${status}` && tries < 500; tries++) await pause(10);
-      assert.equal(pool.value.vms[0]?.name, `after-${status}`);
-      assert.deepEqual(asked.slice(0, 2), ["/v1/events?all=1&brief=1", "/v1/events?all=1"]);
-    } finally {
-      close();
-      Object.assign(globalThis, { fetch });
-    }
-  });

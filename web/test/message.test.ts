@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { step } from "../browser/scenes.ts";
+import { step } from "../../tests/browser/stand-in/scenes.ts";
 import type { Step } from "../src/api/schema.ts";
 import { messageOf } from "../src/lib/message.ts";
 import { controlFor } from "../src/lib/steps.ts";

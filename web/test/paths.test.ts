@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ANSWERS } from "../browser/answers.ts";
-import { makeScene } from "../browser/scenes.ts";
+import { ANSWERS } from "../../tests/browser/stand-in/answers.ts";
+import { makeScene } from "../../tests/browser/stand-in/scenes.ts";
 import { anglesOf, bundle, describe, edgesOf, type PathRow, sitesOf } from "../src/screens/machines/paths.ts";
 
 test("a pair has one edge with the worse of its two paths, and a machine that is down has none", () => {

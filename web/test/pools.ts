@@ -1,5 +1,5 @@
-import { firstEvents } from "../browser/answers.ts";
-import { makeScene, type Scene, type SceneName } from "../browser/scenes.ts";
+import { firstEvents } from "../../tests/browser/stand-in/answers.ts";
+import { makeScene, type Scene, type SceneName } from "../../tests/browser/stand-in/scenes.ts";
 import type { PoolEvent } from "../src/api/schema.ts";
 import { applyEvents, EMPTY_POOL, type Pool } from "../src/store/pool.ts";
 

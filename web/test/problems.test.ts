@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { NOW, problem, type SceneName } from "../browser/scenes.ts";
+import { NOW, problem, type SceneName } from "../../tests/browser/stand-in/scenes.ts";
 import type { Problem } from "../src/api/schema.ts";
 import { helpFiles } from "../scripts/help.ts";
 import { byUrgency, firstRows, helpOf, subjectLink, urgentCount } from "../src/screens/problems/rows.ts";
@@ -47,7 +47,7 @@ test("a problem leads to its machine or VM, if that is still there", () => {
 });
 
 test("each code of problems.def has the section to which Home links", () => {
-  const rows = readFileSync("../src/problem/core/problems.def", "utf8").matchAll(/^PROBLEM\(\w+, "([\w-]+)", (?!PASSED)/gm);
+  const rows = readFileSync("../src/services/problem/core/problems.def", "utf8").matchAll(/^PROBLEM\(\w+, "([\w-]+)", (?!PASSED)/gm);
   const links = [...rows].map(([, code = ""]) => helpOf(problem(code, "error")).slice("/help/".length).split("#"));
   const files = helpFiles("../docs", "");
   assert.ok(links.length > 100, "the rows were not found");

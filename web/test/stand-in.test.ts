@@ -1,8 +1,8 @@
 // The stand-in's responses must conform to openapi.yaml.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ANSWERS, firstEvents } from "../browser/answers.ts";
-import { makeScene } from "../browser/scenes.ts";
+import { ANSWERS, firstEvents } from "../../tests/browser/stand-in/answers.ts";
+import { makeScene } from "../../tests/browser/stand-in/scenes.ts";
 import { violations } from "../openapi/spec.ts";
 
 const scenes = [makeScene("empty"), makeScene("three"), makeScene("broken")];

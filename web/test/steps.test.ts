@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { step } from "../browser/scenes.ts";
+import { step } from "../../tests/browser/stand-in/scenes.ts";
 import type { Problem } from "../src/api/schema.ts";
 import { sentenceStart } from "../src/lib/format.ts";
 import { STEPS, controlFor } from "../src/lib/steps.ts";
 import { named, poolOf } from "./pools.ts";
 
-const rows = readFileSync("../src/base/steps.def", "utf8").matchAll(/^STEP\(\w+, "([\w-]+)", "([\w ]*)"/gm);
+const rows = readFileSync("../src/lib/base/steps.def", "utf8").matchAll(/^STEP\(\w+, "([\w-]+)", "([\w ]*)"/gm);
 const DEFINED = new Map([...rows].map(([, action = "", names = ""]) => [action, names.split(" ")]));
 
 const pool = poolOf("three", ({ machines }) => (named(machines, "attic").os = { release: "ab", packages_unix_ms: 0 }));

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { problem, step } from "../browser/scenes.ts";
+import { problem, step } from "../../tests/browser/stand-in/scenes.ts";
 import type { DiskSpace, Finding, Problem, Step } from "../src/api/schema.ts";
 import { GIB } from "../src/lib/format.ts";
-import { problemOfFinding, type Shown } from "../src/lib/older.ts";
+import { problemOfFinding, type Shown } from "../src/lib/problems.ts";
 import { TEXTS } from "../src/screens/problems/texts/index.ts";
 import { DRASTIC, placeholders, textOf, UNKNOWN, wordingOf } from "../src/screens/problems/wording.ts";
 import { poolOf } from "./pools.ts";
 
 const owner = { pool: poolOf("three"), may: { operate: true, own: true } };
 const source = (file: string) => readFileSync(`../src/${file}`, "utf8");
-const ACTIONS = new Map([...source("base/steps.def").matchAll(/^STEP\((\w+), "([\w-]+)"/gm)].map(([, id, action]) => [id, action]));
+const ACTIONS = new Map([...source("lib/base/steps.def").matchAll(/^STEP\((\w+), "([\w-]+)"/gm)].map(([, id, action]) => [id, action]));
 
 function stepOf(id: string | undefined): Step | undefined {
   const action = ACTIONS.get(id);
@@ -25,7 +25,9 @@ function sample(marked: string): [string, unknown] {
 
 /** One problem for each row of problems.def, with all of that row's values. */
 const ROWS = [
-  ...source("problem/core/problems.def").matchAll(/^PROBLEM\(\w+, "([\w-]+)", (?!PASSED)(\w+), (\w+), [^,]+, "([^"]*)", (\w+), (\w+),/gm),
+  ...source("services/problem/core/problems.def").matchAll(
+    /^PROBLEM\(\w+, "([\w-]+)", (?!PASSED)(\w+), (\w+), [^,]+, "([^"]*)", (\w+), (\w+),/gm,
+  ),
 ].map(([, code = "", severity = "", type = "", keys = "", next, other]) =>
   problem(code, severity.toLowerCase() as Problem["severity"], {
     subject: { type: type.toLowerCase() as Problem["subject"]["type"], id: "", name: type === "VM" ? "web" : "attic" },
@@ -45,7 +47,7 @@ function everything(one: Shown): string {
 }
 
 test("each code of problems.def has a text, and each text has a code", () => {
-  assert.equal(ROWS.length, source("problem/core/problems.def").match(/^PROBLEM\(\w+, "[\w-]+", (?!PASSED)/gm)?.length);
+  assert.equal(ROWS.length, source("services/problem/core/problems.def").match(/^PROBLEM\(\w+, "[\w-]+", (?!PASSED)/gm)?.length);
   assert.deepEqual(Object.keys(TEXTS).sort(), [...new Set(ROWS.map(({ code }) => code))].sort(), "see src/screens/problems/texts");
 });
 
@@ -71,7 +73,13 @@ test("a text reads only values that the daemon sends", () => {
 });
 
 test("a case depends only on steps and names that the daemon has", () => {
-  const names = ["placement/what_if.c", "failover/route_what_if.c", "base/guest_report.c", "base/firewall.c", "problem/find_members.c"]
+  const names = [
+    "placement/what_if.c",
+    "services/failover/route_what_if.c",
+    "lib/model/guest_report.c",
+    "lib/model/firewall.c",
+    "services/problem/find_members.c",
+  ]
     .map(source)
     .join();
   const conditions = Object.values(TEXTS).flatMap(({ cases = [] }) => cases.map(({ when }) => when));
@@ -180,12 +188,11 @@ test("an unknown code shows the machine's own text", () => {
   }
 });
 
-test("a check has the text of its problem, unless its machine sends no values", () => {
+test("a check has the text of its problem", () => {
   const subject = { type: "vm", id: "", name: "web" } as const;
-  const older: Finding = { code: "vm", problem_code: "vm-waiting", severity: "hint", subject, text: "VM web is waiting", fix: "wait" };
-  const current: Finding = { ...older, problem_severity: "warning", values: { node: "attic" } };
+  const check: Finding = { code: "vm", problem_code: "vm-waiting", severity: "hint", subject, text: "VM web is waiting", fix: "wait" };
+  const current: Finding = { ...check, problem_severity: "warning", values: { node: "attic" } };
 
-  assert.equal(everything(problemOfFinding(older)), "VM web is waiting\n\nWait.");
   assert.equal(everything(problemOfFinding(current)), "web is waiting to start\nIt starts automatically as soon as attic can run it.");
 });
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "backup/restic/restic_key_file.h"
-#include "base/json.h"
 #include "cli/common/cli_print.h"
-#include "os/os_erase.h"
+#include "lib/base/json.h"
+#include "lib/os/os_erase.h"
+#include "services/backup/restic/restic_key_file.h"
 
 /* The key is not in ~/.ssh, because `ppn run` puts the public keys from there into VMs. */
 void cli_backup_key_path(char path[static PATH_MAX])

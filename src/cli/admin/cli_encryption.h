@@ -4,8 +4,8 @@
 /* The pool's encryption, for `ppn encryption` and related commands. `state` is the response to GET
  * /v1/encryption. */
 
-#include "admission/entry.h"
 #include "cli/common/cli.h"
+#include "pool/admission/entry.h"
 
 /* Creates the pool key from the recovery phrase, which the user types. If the pool has a key
  * already, this only sets the default for new VMs. Prints the result, and returns an exit code. */

@@ -13,7 +13,7 @@ enum { ANSWER_MAX = 4096 }; /* a terminal's limit for one line */
 
 static bool is_own(const json_t *node)
 {
-    return node != NULL && strcmp(cli_text(node, "opens"), "rented") != 0;
+    return node != NULL && !ppn_json_is(node, "opens", "rented");
 }
 
 static size_t count_own(const json_t *state)

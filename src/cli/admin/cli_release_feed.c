@@ -5,12 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/releases.h"
-#include "base/host.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "input/text.h"
-#include "upgrade/core/feed_signature.h"
+#include "lib/base/host.h"
+#include "lib/input/text.h"
+#include "pool/admission/releases.h"
+#include "services/upgrade/core/feed_signature.h"
 
 enum { WAIT_MS = 120000, POLL_MS = 250 };
 
@@ -98,8 +98,11 @@ int cli_release_feed_follow(struct cli *cli, const char *url, struct cli_keys ke
     if ((access(keys.paths[0], F_OK) == 0 || strstr(keys.paths[0], ".pub") != NULL) &&
         !cli_read_file(keys.paths[0], FEED_KEY_FILE_MAX, &file, &size))
         return CLI_FAILED;
-    input_text(file != NULL ? ppn_slice(file, size) : input_string(keys.paths[0]), &writer);
+    enum ppn_error error = input_text(
+        file != NULL ? ppn_slice(file, size) : input_string(keys.paths[0]), &writer, &failure);
     free(file);
+    if (error != PPN_OK)
+        return cli_usage(cli, "the key's file %s", failure.text);
     if (ppn_host_check(url, &failure) != PPN_OK ||
         feed_setting_read(url, ppn_written(&writer), &key, &failure) != PPN_OK)
         return cli_usage(cli, "%s", failure.text);

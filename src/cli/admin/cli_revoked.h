@@ -4,8 +4,8 @@
 /* The steps of ppn revoke before and after the revocation itself. All output goes to standard
  * error. */
 
-#include "base/id.h"
 #include "cli/common/cli.h"
+#include "lib/base/id.h"
 
 struct cli_revoked {
     const char *who;

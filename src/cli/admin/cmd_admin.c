@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
@@ -416,7 +416,7 @@ static const struct cli_option admin_options[] = {
     {"--trust-until ENTRY",
      "with remove: the ID or number of the key's last trusted log entry; its later entries become "
      "invalid (0 invalidates them all)",
-     .take = take_trust_until, .alias = "cut"},
+     .take = take_trust_until},
     {"--reason TEXT", "record this reason in the admission log", .text = &asked.reason},
     CLI_SIGNING_OPTIONS(&asked.keys),
     {0}};

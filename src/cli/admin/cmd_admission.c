@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/rights.h"
+#include "lib/model/rights.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_encryption_offer.h"
 #include "cli/admin/cli_revoked.h"
@@ -104,14 +104,6 @@ static int cmd_joins(struct cli *cli)
 
 CLI_COMMAND(cli_joins, "joins", "", "Lists the machines that are waiting to join the pool",
             .run = cmd_joins, .examples = "ppn joins\n");
-
-/* --role relay is how 0.1.0 spelled --relay. */
-static int take_role(const struct cli_arg *arg)
-{
-    if (strcmp(arg->value, "relay") == 0)
-        return arg->option->key != NULL ? cli_take_json(arg) : cli_add_right(arg);
-    return strcmp(arg->value, "node") == 0 ? CLI_OK : cli_usage(arg->cli, "--role: node or relay");
-}
 
 #define LEASE                                                                                      \
     CLI_TIME(1, API_LEASE_SECONDS_MAX), .key = "lease_seconds",                                    \
@@ -324,7 +316,6 @@ static const struct cli_option admit_options[] = {
     /* This has its own field, so that a readmitted node keeps its other rights. */
     {"--relay", "allow the machine to relay traffic for other machines", .key = "relay",
      .json = "true"},
-    {"--role ROLE", .take = take_role, .key = "relay", .json = "true"},
     {"--replaces NODE",
      "let the machine replace NODE and inherit its VMs; revoke NODE if it is offline",
      .text = &given.replaces, .key = "replaces"},
@@ -497,7 +488,6 @@ static const struct cli_option invite_options[] = {
      .key = "own", .json = "true"},
     {"--relay", "allow the invited machines to relay traffic for other machines",
      .take = cli_add_right},
-    {"--role ROLE", .take = take_role},
     {"--lease TIME", "end each membership after TIME, unless ppn seal --renew extends it", LEASE},
     {"--label K=V", "set a label on the invited machines (repeatable)", .take = cli_take_label},
     CLI_SIGNING_OPTIONS(&given.keys),

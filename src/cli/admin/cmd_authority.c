@@ -2,7 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_authority.h"

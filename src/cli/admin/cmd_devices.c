@@ -9,13 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/explain.h"
-#include "base/endpoint.h"
-#include "base/features.h"
-#include "base/host.h"
-#include "base/json.h"
-#include "base/limits.h"
-#include "base/name.h"
+#include "pool/admission/explain.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/host.h"
+#include "lib/base/json.h"
+#include "lib/base/limits.h"
+#include "lib/base/name.h"
 #include "cli/admin/cli_device.h"
 #include "cli/admin/cli_people.h"
 #include "cli/admin/device_unlock.h"
@@ -26,10 +25,10 @@
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
-#include "host/os_release.h"
-#include "input/text.h"
-#include "os/os_clock.h"
-#include "os/os_public.h"
+#include "lib/host/os_release.h"
+#include "lib/input/text.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_public.h"
 
 /* Phones and laptops without PPN. Their private key is generated here and appears only in the
  * printed settings. */
@@ -114,7 +113,7 @@ bool cli_device_endpoint_valid(const char *endpoint)
            ppn_host_check(endpoint, NULL) == PPN_OK;
 }
 
-/* The node must know people, and must see the VMs of all machines to tell which are hers. */
+/* The node must see the VMs of all machines to tell which are the person's. */
 static int find_person(struct cli *cli, const char *who, const json_t *node, struct place *place)
 {
     int code = CLI_OK;
@@ -123,19 +122,13 @@ static int find_person(struct cli *cli, const char *who, const json_t *node, str
     json_decref(person);
     if (code != CLI_OK || place->vpn)
         return code;
-    if (place->rented || (cli_take_rights(node) & PPN_RIGHT_OPERATE) == 0)
-        (void)fprintf(
-            stderr,
-            "ppn device: %s is rented or does not have the `operate` permission, so it cannot "
-            "serve a person's device; choose one of your own machines with --via\n",
-            place->name);
-    else if (!cli_node_has(cli, cli_text(node, "id"), PPN_FEATURE_PEOPLE))
-        (void)fprintf(stderr,
-                      "ppn device: %s runs an older version of PPN, which does not support people; "
-                      "upgrade it, or choose another machine with --via\n",
-                      place->name);
-    else
+    if (!place->rented && (cli_take_rights(node) & PPN_RIGHT_OPERATE) != 0)
         return CLI_OK;
+
+    (void)fprintf(stderr,
+                  "ppn device: %s is rented or does not have the `operate` permission, so it cannot "
+                  "serve a person's device; choose one of your own machines with --via\n",
+                  place->name);
     return CLI_REFUSED;
 }
 
@@ -183,7 +176,7 @@ static int refuse_endpoint(struct cli *cli, const char *endpoint)
     return cli_usage(cli, "the endpoint is not a host name or address; use --endpoint HOST[:PORT]");
 }
 
-/* An error counts as no, because an older node does not know the question. */
+/* An error counts as no. */
 static bool has_authority(struct cli *cli)
 {
     json_auto_t *sealing = cli_fetch(cli, "/v1/sealing");
@@ -329,9 +322,6 @@ static void tell_right(struct cli *cli, const struct admission *log,
 {
     const struct admission_member *member = admission_member_by_id(log, &device->node);
     char page[PAGE_MAX];
-    int code = CLI_OK;
-    size_t index;
-    const json_t *node;
     page_text(cli, log, page);
     if (!cli->json && may == ADMISSION_MAY_NOTHING)
         (void)printf("%s has no access to the web UI\n", device->name);
@@ -350,20 +340,6 @@ static void tell_right(struct cli *cli, const struct admission *log,
             stderr,
             "%s does not have the `operate` permission, so %s sees only that machine's VMs\n",
             member->name, device->name);
-    json_auto_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
-    json_array_foreach(json_object_get(answer, "nodes"), index, node)
-    {
-        const json_t *features = json_object_get(node, "features");
-        bool serves = cli_text(node, "version")[0] == '\0';
-        for (size_t i = 0; i < json_array_size(features); i++) {
-            const char *name = json_string_value(json_array_get(features, i));
-            serves |= name != NULL && strcmp(name, ppn_feature_name(PPN_FEATURE_WEB)) == 0;
-        }
-        if (!serves && strcmp(cli_text(node, "name"), member->name) == 0)
-            (void)fprintf(stderr,
-                          "%s runs an older version of PPN, which has no web UI; upgrade it\n",
-                          member->name);
-    }
 }
 
 static int sign_right(struct cli *cli, struct cli_admin *admin,

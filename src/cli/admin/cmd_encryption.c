@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "cli/admin/cli_backup_key.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_encryption_offer.h"
@@ -12,8 +11,9 @@
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_phrase.h"
-#include "encryption/keys/core/keys_view.h"
-#include "host/os_release.h"
+#include "lib/base/json.h"
+#include "lib/host/os_release.h"
+#include "pool/keys/keys_view.h"
 
 enum { SECONDS_A_MINUTE = 60 };
 
@@ -28,7 +28,7 @@ static bool key_status_is_known(const json_t *state, const char *who)
 {
     const json_t *node = find_node(state, who);
     const char *opens = cli_text(node, "opens");
-    return !cli_flag(state, "on") || cli_flag(node, "away") || strcmp(opens, "old") == 0 ||
+    return !cli_flag(state, "on") || cli_flag(node, "away") ||
            json_array_size(json_object_get(node, "helped_by")) > 0 ||
            (strcmp(opens, "rented") == 0 && cli_flag(node, "helper"));
 }
@@ -43,7 +43,7 @@ void cli_encryption_joined(struct cli *cli, const char *who)
 
 static int check_not_rented(struct cli *cli, const json_t *state)
 {
-    if (strcmp(cli_text(cli_encryption_self(state), "opens"), "rented") == 0)
+    if (ppn_json_is(cli_encryption_self(state), "opens", "rented"))
         return cli_fail(cli, PPN_ERROR_REFUSED, CLI_NO_ADVICE,
                         "this machine is rented, so its provider could read the recovery phrase "
                         "and decrypt every VM. Enter the phrase on one of your own machines");
@@ -252,9 +252,8 @@ static const struct cli_option encryption_options[] = {
     {"--no-default", "encrypt only the VMs created with ppn run --encrypt",
      .flag = &given.not_by_default},
     {"--new-recovery-phrase",
-     "create a separate recovery phrase for disks instead of using the pool's existing phrase "
-     "(older name: --new-paper)",
-     .alias = "new-paper", .flag = &given.new_phrase},
+     "create a separate recovery phrase for disks instead of using the pool's existing phrase",
+     .flag = &given.new_phrase},
     {"--yes", "with rotate: do not ask for confirmation", .flag = &given.yes},
     {"--any", "with helpers: let any machine help the others to unlock their disks",
      .flag = &given.any},
@@ -270,9 +269,8 @@ CLI_COMMAND(cli_encryption, "encryption",
 
 /* ---- ppn unlock ---- */
 
-static bool has_one_key(const json_t *state, const char *who)
+static bool has_one_key(const json_t *state, const char *)
 {
-    (void)who;
     return cli_encryption_other_key(state) == NULL;
 }
 
@@ -290,7 +288,7 @@ static bool takes_key(struct cli *cli, json_t *answer)
 static int unlock_with_phrase(struct cli *cli, const json_t *state, const char *who)
 {
     json_auto_t *answer = NULL;
-    if (who != NULL && strcmp(who, cli_text(cli_encryption_self(state), "name")) != 0)
+    if (who != NULL && !ppn_json_is(cli_encryption_self(state), "name", who))
         return cli_usage(cli, "the recovery phrase unlocks only the machine on which you enter it");
     int code = check_not_rented(cli, state);
     if (code == CLI_OK)
@@ -375,8 +373,7 @@ static const struct cli_option unlock_options[] = {
      "and know why it is locked",
      .text = &given.words},
     {"--refuse", "reject NODE's request, leaving its disk locked", .flag = &given.refuse},
-    {"--recovery-phrase",
-     "enter a recovery phrase, to unlock this machine or to open backups (older name: --paper)",
+    {"--recovery-phrase", "enter a recovery phrase, to unlock this machine or to open backups",
      .alias = "paper", .flag = &given.phrase},
     {0}};
 

@@ -2,8 +2,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "admission/explain.h"
-#include "base/name.h"
+#include "pool/admission/explain.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"

@@ -4,11 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/explain.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "cli/sign/cli_effects.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
+#include "pool/admission/explain.h"
 
 static void print_log(struct cli *cli, const json_t *answer)
 {

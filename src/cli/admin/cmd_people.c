@@ -18,9 +18,9 @@ const json_t *cli_person_in(const json_t *people, const char *who)
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(people); i++) {
         const json_t *person = json_array_get(people, i);
-        if (strcmp(cli_text(person, "id"), who) == 0)
+        if (ppn_json_is(person, "id", who))
             return person;
-        if (strcmp(cli_text(person, "name"), who) == 0 && count++ == 0)
+        if (ppn_json_is(person, "name", who) && count++ == 0)
             found = person;
     }
     return count == 1 ? found : NULL;

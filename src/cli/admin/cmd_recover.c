@@ -2,12 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/paper.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/paper.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/recover_join.h"
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -309,7 +308,7 @@ static const struct cli_option options[] = {
      .take = take_public_key},
     {"--trust-until KEY:NUMBER",
      "invalidate the entries that the root key KEY signed after entry NUMBER",
-     .take = take_trust_until, .alias = "cut"},
+     .take = take_trust_until},
     {0}};
 
 CLI_COMMAND(

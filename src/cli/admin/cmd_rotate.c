@@ -6,7 +6,6 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/advice_json.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
@@ -14,7 +13,8 @@
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
-#include "host/os_release.h"
+#include "lib/base/advice_json.h"
+#include "lib/host/os_release.h"
 
 struct rotation {
     struct cli_phrase next, present;
@@ -38,7 +38,7 @@ static int confirm(struct cli *cli, const json_t *state, bool yes)
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         const char *when = cli_flag(node, "alive") ? "" : ", when it is back";
-        if (strcmp(cli_text(node, "opens"), "rented") != 0)
+        if (!ppn_json_is(node, "opens", "rented"))
             (void)fprintf(stderr, "  %s%s\n", cli_text(node, "name"),
                           cli_flag(node, "away") ? ", when it is on its usual network" : when);
     }
@@ -103,10 +103,9 @@ static int send_phrases(struct cli *cli, const struct rotation *rotation, json_t
     return code;
 }
 
-static bool has_all_keys(const json_t *state, const char *who)
+static bool has_all_keys(const json_t *state, const char *)
 {
     const json_t *vms = json_object_get(state, "old_key_vms");
-    (void)who;
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const char *name = cli_text(json_array_get(vms, i), "node");
         const json_t *node = cli_node_find(json_object_get(state, "nodes"), name);
@@ -122,7 +121,7 @@ static void report(const struct cli *cli, const json_t *state)
     (void)fputs("The new recovery phrase is in force. These machines have its key:", stdout);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (!cli_flag(node, "behind") && strcmp(cli_text(node, "opens"), "rented") != 0)
+        if (!cli_flag(node, "behind") && !ppn_json_is(node, "opens", "rented"))
             (void)printf(" %s", cli_text(node, "name"));
     }
     (void)putchar('\n');

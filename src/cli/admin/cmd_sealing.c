@@ -4,7 +4,7 @@
 
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_phrase.h"
-#include "host/os_release.h"
+#include "lib/host/os_release.h"
 
 /* Asks for the recovery phrase only on a machine that can be sealed, because on any other machine
  * root could read it. */

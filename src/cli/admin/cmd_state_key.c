@@ -7,18 +7,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/words.h"
-#include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
 #include "cli/sign/cli_tunnel.h"
-#include "encryption/state_key/wrap/wrap.h"
-#include "host/boot.h"
-#include "host/os_release.h"
-#include "os/os_address.h"
-#include "os/os_child.h"
-#include "os/os_clock.h"
+#include "lib/host/boot.h"
+#include "lib/host/os_release.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/words.h"
+#include "services/encryption/state_key/wrap/wrap.h"
 
 enum {
     ASK_S = 30 * 60,
@@ -272,7 +271,7 @@ static int run(struct cli *cli)
     if (strcmp(verb, "wrap") == 0 && path == NULL)
         return cli_finish(wrap(cli));
     bool tells = strcmp(verb, "tell") == 0 && missing_disk != NULL && missing_disk[0] != '\0';
-    bool uses_phrase = strcmp(verb, "phrase") == 0 || strcmp(verb, "paper") == 0;
+    bool uses_phrase = strcmp(verb, "phrase") == 0;
     if ((!uses_phrase && strcmp(verb, "ask") != 0 && !tells) || path == NULL)
         return cli_usage(cli, "say wrap, phrase FILE, ask FILE or tell FILE --missing DISK");
     if (sodium_init() < 0 || !cli_read_file(path, STATE_KEY_FILE_MAX, &text, &size))
@@ -291,7 +290,6 @@ static int run(struct cli *cli)
 static const struct cli_option options[] = {
     {"wrap", .help = "read the disk key from standard input, and print it in encrypted form"},
     {"phrase FILE", .help = "ask for the recovery phrase, then print the key"},
-    {"paper FILE", .help = "the older name of phrase"},
     {"ask FILE",
      .help = "print the key once the owner has approved the request on another machine"},
     {"tell FILE",
@@ -304,9 +302,8 @@ static const struct cli_option options[] = {
      .text = &key_path, .complete = ":files"},
     {0}};
 
-CLI_COMMAND(
-    cli_state_key, "state-key",
-    "wrap | phrase FILE [--recovery KEY] | paper FILE | ask FILE | tell FILE --missing DISK",
-    "Protects or recovers a machine's disk key (used by PPN OS)", .run = run, .options = options,
-    .arguments = {1, 2, "wrap phrase ask tell|:files"},
-    .examples = "ppn state-key phrase wrapped.json\n");
+CLI_COMMAND(cli_state_key, "state-key",
+            "wrap | phrase FILE [--recovery KEY] | ask FILE | tell FILE --missing DISK",
+            "Protects or recovers a machine's disk key (used by PPN OS)", .run = run,
+            .options = options, .arguments = {1, 2, "wrap phrase ask tell|:files"},
+            .examples = "ppn state-key phrase wrapped.json\n");

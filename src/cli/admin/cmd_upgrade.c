@@ -6,11 +6,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "admission/releases.h"
 #include "cli/admin/cli_release_feed.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "host/os_release.h"
+#include "lib/host/os_release.h"
+#include "pool/admission/releases.h"
 
 static long long days_old(const json_t *release)
 {

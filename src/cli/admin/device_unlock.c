@@ -2,9 +2,7 @@
 #include "cli/admin/device_unlock.h"
 
 #include <poll.h>
-#include <string.h>
 
-#include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 
@@ -35,8 +33,7 @@ bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name
 {
     struct api_client_failure failure;
     json_t *state = cli_fetch(cli, "/v1/encryption");
-    /* With --node, the state cannot be read. Without --node, a missing state means that the daemon
-     * is too old to lock devices. */
+    /* With --node, the state cannot be read. */
     bool unknown = state == NULL && cli->node != NULL;
     bool locked = cli_flag(state, "on") && !ask(cli, id, &failure);
     json_decref(state);
@@ -55,14 +52,13 @@ bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name
 void cli_devices_unlock_or_warn(struct cli *cli)
 {
     int code = CLI_OK;
-    json_t *answer = cli_call(cli, API_GET, "/v1/devices", NULL, NULL, &code);
+    json_auto_t *answer = cli_call(cli, API_GET, "/v1/devices", NULL, NULL, &code);
     const json_t *devices = json_object_get(answer, "devices");
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const json_t *device = json_array_get(devices, i);
-        if (cli_flag(device, "live") && (strcmp(cli_text(device, "may"), "operate") == 0 ||
-                                         strcmp(cli_text(device, "may"), "owner") == 0 ||
-                                         cli_text(device, "person")[0] != '\0'))
+        if (cli_flag(device, "live") &&
+            (ppn_json_is(device, "may", "operate") || ppn_json_is(device, "may", "owner") ||
+             cli_text(device, "person")[0] != '\0'))
             (void)cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
     }
-    json_decref(answer);
 }

@@ -6,7 +6,7 @@
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 enum { LINE_MAX_BYTES = 640, SECONDS_A_MINUTE = 60 };
 
@@ -36,7 +36,7 @@ static const char *joined(const json_t *names, char text[static CLI_CELL_MAX])
 
 static bool opens(const json_t *node, const char *how)
 {
-    return strcmp(cli_text(node, "opens"), how) == 0;
+    return ppn_json_is(node, "opens", how);
 }
 
 static void add_node(struct cli_table *table, const json_t *node)
@@ -48,8 +48,7 @@ static void add_node(struct cli_table *table, const json_t *node)
                 {"paper", "only with the recovery phrase", CLI_YELLOW},
                 {"away", "after ppn unlock: it is on another network", CLI_RED},
                 {"swap", "never: its swap is not encrypted", CLI_YELLOW},
-                {"rented", "never: it is rented", CLI_PLAIN},
-                {"old", "never: it needs an upgrade", CLI_YELLOW}};
+                {"rented", "never: it is rented", CLI_PLAIN}};
     char names[CLI_CELL_MAX];
     size_t way = 0;
     while (way + 1 < sizeof(ways) / sizeof(*ways) && !opens(node, ways[way].word))
@@ -120,11 +119,6 @@ void cli_encryption_warn_of(const struct cli *cli, const json_t *state, const js
         say(cli, out, PPN_NEXT_OR(PPN_STEP(UNLOCK, name), PPN_STEP(REVOKE, name)),
             "%s is on a different network than before. If you still have it, run this on another "
             "machine: {next}. If it was stolen: {other}",
-            name);
-    else if (opens(node, "old"))
-        say(cli, out, PPN_NEXT(RUN),
-            "%s has an older version of PPN: it cannot help other machines, and {next} there "
-            "creates an unencrypted VM. Upgrade it",
             name);
     else if (opens(node, "swap"))
         say(cli, out, PPN_NEXT(ENCRYPT_SWAP, name),
@@ -220,7 +214,7 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
                  names);
     }
     if (phrase_s > 0)
-        cli_fact(cli, "paper", CLI_YELLOW,
+        cli_fact(cli, "phrase", CLI_YELLOW,
                  "this machine keeps the key of the recovery phrase for %lld more min",
                  (long long)((phrase_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
     if (cli_flag(state, "on")) {

@@ -2,16 +2,14 @@
 #include "cli/admin/recover_join.h"
 
 #include <poll.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "admission/newcomer.h"
-#include "base/name.h"
-#include "base/rights.h"
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
+#include "lib/base/name.h"
+#include "lib/model/rights.h"
+#include "pool/admission/newcomer.h"
 
 enum { CONTACT_WAIT_MS = 120000, POLL_MS = 250 };
 

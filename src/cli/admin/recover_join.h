@@ -9,8 +9,8 @@
  * Each step can be repeated, so running the command again finishes an interrupted run. `local` is
  * connected to this machine's daemon, and `remote` to HOST. Each function returns an exit code. */
 
-#include "admission/admission.h"
 #include "cli/common/cli.h"
+#include "pool/admission/admission.h"
 
 struct recover_join {
     bool waits;              /* this machine is not a member yet */

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "cli/app/app_client.h"
 
-#include <string.h>
-
-#include "base/features.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 
@@ -23,13 +20,6 @@ static json_t *call(struct cli *cli, const char *vm, const char *route, json_t *
 
 json_t *app_get(struct cli *cli, const char *vm, const char *route, int *code)
 {
-    json_auto_t *own = strcmp(route, "/app") == 0 ? cli_fetch(cli, "/v1/status") : NULL;
-    const char *id = cli_text(own, "id");
-    if (id[0] != '\0' && !cli_node_has(cli, id, PPN_FEATURE_APP_ACTIONS)) {
-        *code = cli_fail(cli, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
-                         "the machine that was asked runs an older version of PPN; see {next}");
-        return NULL;
-    }
     json_auto_t *answer = call(cli, vm, route, NULL, code);
     if (!cli_flag(answer, "outdated"))
         return json_incref(answer);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <stdarg.h>
 
-#include "app/core/answer.h"
-#include "base/json.h"
 #include "cli/app/app_client.h"
 #include "cli/common/cli_print.h"
-#include "os/os_time_text.h"
+#include "lib/base/json.h"
+#include "lib/os/os_time_text.h"
+#include "services/app/core/answer.h"
 
 static const json_t *item(const json_t *object, const char *list, size_t index)
 {
@@ -81,7 +81,7 @@ static void add_people(struct cli_table *table, const json_t *status, const json
 {
     char names[CLI_CELL_MAX] = "";
     const json_t *person;
-    bool everyone = strcmp(cli_text(entry, "everyone"), right) == 0;
+    bool everyone = ppn_json_is(entry, "everyone", right);
 
     for (size_t i = 0; (person = item(status, "people", i)) != NULL; i++) {
         if (strcmp(access_of(entry, cli_text(person, "id")), everyone ? "none" : right) == 0)
@@ -102,7 +102,7 @@ void app_print_entries(const struct cli *cli, const json_t *status, const char *
     cli_table_init(&table, heads, sizeof(heads) / sizeof(*heads));
     for (size_t i = 0; (entry = item(status, "entries", i)) != NULL; i++) {
         char note[CLI_CELL_MAX] = "";
-        if (strcmp(cli_text(entry, "kind"), except) == 0)
+        if (ppn_json_is(entry, "kind", except))
             continue;
         cli_cell(&table, CLI_BOLD, "%s", cli_text(entry, "name"));
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(entry, "kind"));
@@ -148,7 +148,7 @@ static void print_file(const json_t *file)
 {
     char size[CLI_TEXT_MAX] = "-", when[CLI_TEXT_MAX];
     json_auto_t *modified = json_integer(cli_number(file, "modified_unix_ms", 0) / 1000);
-    if (strcmp(cli_text(file, "type"), "file") == 0)
+    if (ppn_json_is(file, "type", "file"))
         cli_size_text(ppn_json_count(file, "size_bytes"), size);
 
     print_line("%-8s  %5s  %s  %s",

@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: ISC
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/admin/cli_people.h"
 #include "cli/app/app_client.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_ask.h"
+#include "lib/base/json.h"
 
 enum { POLL_S = 3 };
 
 static bool yes, waits;
-
-static bool is(const json_t *object, const char *key, const char *text)
-{
-    return strcmp(cli_text(object, key), text) == 0;
-}
 
 /* Reads "anna:write,ben:read". */
 static json_t *read_rights(const json_t *status, char *text)
@@ -46,18 +41,18 @@ static int take_field(struct cli *cli, const json_t *status, const json_t *actio
             cli->args[1], name);
     if (json_object_get(cli->body, name) != NULL)
         return cli_usage(cli, "%s is given twice; put quotes around a value with spaces", name);
-    if (is(field, "type", "secret")) {
+    if (ppn_json_is(field, "type", "secret")) {
         rule = "a secret, which others could read in a command line; leave it out to be asked, or "
                "write - for standard input";
         if (strcmp(text, "-") == 0 && cli_read_secret_exact("-", secret) != CLI_OK)
             return CLI_USAGE;
         value = text[0] == '\0' || strcmp(text, "-") == 0 ? json_string(secret) : NULL;
-    } else if (is(field, "type", "flag")) {
+    } else if (ppn_json_is(field, "type", "flag")) {
         rule = "yes or no";
         value = strcmp(text, "yes") == 0  ? json_true()
                 : strcmp(text, "no") == 0 ? json_false()
                                           : NULL;
-    } else if (is(field, "type", "rights")) {
+    } else if (ppn_json_is(field, "type", "rights")) {
         rule = "a list of people who have this app, like anna:write,ben:read,carl:none";
         value = read_rights(status, text);
     } else {
@@ -78,7 +73,7 @@ static int complete_field(struct cli *cli, const json_t *action, const json_t *f
         return CLI_OK;
     (void)snprintf(name, sizeof(name), "%.64s: ", key);
     cli_clean(name);
-    if (is(field, "type", "secret") && isatty(STDIN_FILENO) == 1)
+    if (ppn_json_is(field, "type", "secret") && isatty(STDIN_FILENO) == 1)
         return cli_ask_exact(name, secret) && ppn_json_put(cli->body, key, json_string(secret))
                    ? CLI_OK
                    : cli_usage(cli, "%sno answer; nothing was done", name);
@@ -105,7 +100,7 @@ static int act(struct cli *cli, const json_t *status)
         code = cli_confirm(cli, yes, "%s Run %s?", CLI_ADVISED(cli, action, "help"), name);
     if (code == CLI_OK)
         code = app_act(cli, vm, name, cli->body, !(waits && cli->json));
-    if (code == CLI_OK && !cli->json && is(action, "kind", "login") && fflush(stdout) == 0)
+    if (code == CLI_OK && !cli->json && ppn_json_is(action, "kind", "login") && fflush(stdout) == 0)
         (void)fprintf(stderr, "To see the passwords: ppn logins %s\n", vm);
     return code;
 }
@@ -117,7 +112,7 @@ static int evaluate_jobs(const json_t *jobs, const json_t *before)
     for (size_t i = 0; i < json_array_size(jobs); i++) {
         const json_t *job = json_array_get(jobs, i);
         if (!json_equal(job, ppn_json_item(before, "name", cli_text(job, "name"))) &&
-            (!is(job, "state", "done") || cli_number(job, "failure_count", 0) > 0))
+            (!ppn_json_is(job, "state", "done") || cli_number(job, "failure_count", 0) > 0))
             return CLI_FAILED;
     }
     return CLI_OK;
@@ -142,7 +137,7 @@ static int wait_for_jobs(struct cli *cli, const json_t *before)
                 app_print_jobs(status);
             return evaluate_jobs(jobs, before);
         }
-        bool bar = is(job, "state", "running") && is(job, "unit", "bytes");
+        bool bar = ppn_json_is(job, "state", "running") && ppn_json_is(job, "unit", "bytes");
         (void)ppn_text_copy(text, sizeof(text), cli_text(job, bar ? "label" : "message"));
         cli_clean(text);
         if (bar)

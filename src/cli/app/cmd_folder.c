@@ -4,13 +4,13 @@
 
 #include <unistd.h>
 
-#include "app/core/recipe.h"
-#include "base/json.h"
 #include "cli/admin/cli_people.h"
 #include "cli/app/app_client.h"
 #include "cli/app/folder_versions.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/json.h"
+#include "services/app/core/recipe.h"
 
 enum { SPREAD_TRIES = 20 }; /* one try per second, until the app's machine learns of a new person */
 
@@ -24,7 +24,7 @@ static int find_vm(struct cli *cli)
     json_auto_t *answer = vm == NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
     const json_t *one;
     for (size_t i = 0; (one = json_array_get(json_object_get(answer, "vms"), i)) != NULL; i++) {
-        if (strcmp(cli_text(one, "app_address"), "smb") != 0)
+        if (!ppn_json_is(one, "app_address", "smb"))
             continue;
         if (vm != NULL)
             return cli_usage(cli, "both %s and %s have folders; choose with --vm", vm,

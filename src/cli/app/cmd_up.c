@@ -7,8 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/step.h"
 #include "cli/app/app_client.h"
 #include "cli/app/up_guest.h"
 #include "cli/app/up_project.h"
@@ -21,7 +19,9 @@
 #include "cli/vm/cli_change.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
-#include "input/text.h"
+#include "lib/base/json.h"
+#include "lib/base/step.h"
+#include "lib/input/text.h"
 
 enum { LAN_WAIT_S = 10 };
 
@@ -80,27 +80,24 @@ static bool is_running(const json_t *vm)
     return strcmp(state, "running") == 0 || strcmp(state, "starting") == 0;
 }
 
-static bool has_project(const json_t *vm)
-{
-    return strcmp(cli_text(vm, "app"), UP_COMPOSE_RECIPE) == 0;
-}
-
 /* A project stays in the VM that an earlier release gave another name. A VM that is off cannot say
  * which project it has, so it is chosen unless the project has a VM under its new name. */
 static int find_earlier_vm(struct up *up)
 {
     const char *name = up->source.earlier_vm_name;
-    struct up_project_match match = {.same_project = !has_project(up->vm)};
+    struct up_project_match match = {.same_project =
+                                         !ppn_json_is(up->vm, "app", UP_COMPOSE_RECIPE)};
     if (up->named || !up->source.is_compose || strcmp(name, vm_name(up)) == 0)
         return CLI_OK;
     json_auto_t *vm = cli_vm_listed(up->cli, name);
-    if (!has_project(vm))
+    if (!ppn_json_is(vm, "app", UP_COMPOSE_RECIPE))
         return CLI_OK;
 
     int code = is_running(vm)
                    ? up_project_compare(up->cli, vm, &up->source, &up->files, false, &match)
                    : CLI_OK;
-    if (code == CLI_OK && (match.same_project || (match.same_file && !has_project(up->vm)))) {
+    if (code == CLI_OK && (match.same_project ||
+                           (match.same_file && !ppn_json_is(up->vm, "app", UP_COMPOSE_RECIPE)))) {
         run_request_set(&up->ask, "name", json_string(name));
         json_decref(up->vm);
         up->vm = json_incref(vm);
@@ -125,8 +122,8 @@ static int find_vm(struct up *up)
 static int check_same_project(struct up *up)
 {
     struct up_project_match match;
-    if (!up->source.is_compose || !has_project(up->vm) || json_array_size(up->changes) == 0 ||
-        (up->yes && !up->ask.dry_run))
+    if (!up->source.is_compose || !ppn_json_is(up->vm, "app", UP_COMPOSE_RECIPE) ||
+        json_array_size(up->changes) == 0 || (up->yes && !up->ask.dry_run))
         return CLI_OK;
     int code = up_project_compare(up->cli, up->vm, &up->source, &up->files, up->named, &match);
     if (code != CLI_OK || match.same_project)
@@ -295,7 +292,7 @@ static void print_changes(const struct up *up)
 static int set_address(struct up *up)
 {
     up_vm_address(up->cli, &up->source.recipe, up->vm, &up->app);
-    if (strcmp(cli_text(up->vm, "app_address"), up->app.address) == 0)
+    if (ppn_json_is(up->vm, "app_address", up->app.address))
         return CLI_OK;
     return cli_change_vm(up->cli, cli_text(up->vm, "id"),
                          json_pack("{s:s}", "app_address", up->app.address));
@@ -341,7 +338,7 @@ static void find_office_url(const struct up *up, char url[static PPN_APP_URL_TEX
     url[0] = '\0';
     for (int i = 0; wanted && i < LAN_WAIT_S; i++, (void)sleep(1)) {
         json_auto_t *vm = cli_vm_listed(up->cli, vm_name(up));
-        if (strcmp(cli_text(vm, "lan_state"), "ok") == 0)
+        if (ppn_json_is(vm, "lan_state", "ok"))
             (void)snprintf(url, PPN_APP_URL_TEXT, "\\\\%.15s", cli_text(vm, "lan_address"));
         if (url[0] != '\0' || !cli_flag(vm, "lan"))
             return;

@@ -1,31 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/features.h"
-#include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_change.h"
-
-/* An older node would only say that it does not know the field. */
-static bool is_on_older_node(struct cli *cli, const char *name)
-{
-    json_auto_t *vm = cli_vm_listed(cli, name);
-    return vm != NULL && !cli_host_has(cli, vm, PPN_FEATURE_APPS);
-}
 
 static int set_schedule(struct cli *cli, const char *vm, const char *every)
 {
     bool nightly = strcmp(every, "night") == 0;
     if (!nightly && strcmp(every, "never") != 0)
         return cli_usage(cli, "--every: write night or never");
-    if (is_on_older_node(cli, vm)) {
-        struct api_client_failure old = {0};
-        (void)ppn_fail(&old.failure, PPN_ERROR_UNSUPPORTED,
-                       "the machine of %.64s runs an older version of PPN, which cannot update "
-                       "guests. Upgrade it: see /usr/share/doc/ppn/manual/upgrade.md",
-                       vm);
-        return cli_failed(cli, &old);
-    }
     int code = cli_change_vm(cli, vm, json_pack("{s:s}", "update", nightly ? "nightly" : "off"));
     if (code == CLI_OK && !cli->json)
         (void)printf(nightly ? "%s is updated each night, an hour after the time of the backups.\n"

@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/app/app_client.h"
 #include "cli/backup/cli_files.h"
 #include "cli/backup/cli_schedule.h"
@@ -11,7 +10,8 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
 #include "cli/common/cli_task.h"
-#include "os/os_time_text.h"
+#include "lib/base/json.h"
+#include "lib/os/os_time_text.h"
 
 #define BEFORE_ALARM "before-alarm"
 
@@ -92,8 +92,8 @@ static int choose_version(struct cli *cli, const json_t *versions, const char *w
         char text[CLI_TEXT_MAX];
         int64_t saved_ms =
             1000 * (int64_t)(uint32_t)cli_number(fact_of(version, "saved"), "value", 0);
-        if ((by_time && saved_ms <= span.last_unix_ms) ||
-            strcmp(cli_text(version, "name"), when) == 0 || fact_of(version, when) != NULL) {
+        if ((by_time && saved_ms <= span.last_unix_ms) || ppn_json_is(version, "name", when) ||
+            fact_of(version, when) != NULL) {
             cli_when_text(saved_ms, text);
             (void)fprintf(stderr, "Using the version from %s.\n", text);
             (void)json_object_set(cli->body, "version", json_object_get(version, "name"));
@@ -127,9 +127,8 @@ static int fetch_backup(struct cli *cli, const char *vm, const char *path)
 
 /* ---- downloads ---- */
 
-static bool write_out(void *context, struct ppn_slice bytes)
+static bool write_out(void *, struct ppn_slice bytes)
 {
-    (void)context;
     return fwrite(bytes.data, 1, bytes.size, stdout) == bytes.size;
 }
 
@@ -159,7 +158,7 @@ static int download(struct cli *cli, const char *vm)
 
 static int print_outcome(struct cli *cli, json_t *job)
 {
-    if (strcmp(cli_text(job, "state"), "done") != 0)
+    if (!ppn_json_is(job, "state", "done"))
         return cli_fail(cli, PPN_ERROR_IO, CLI_NO_ADVICE, "%s",
                         job != NULL ? cli_text(job, "message") : "the app no longer lists the job");
 
@@ -188,7 +187,7 @@ static int run_job(struct cli *cli, const char *vm, const json_t *status, const 
 
         json_auto_t *job = json_deep_copy(
             ppn_json_item(json_object_get(now, "jobs"), "name", cli_text(started, "job")));
-        if (strcmp(cli_text(job, "state"), "running") != 0)
+        if (!ppn_json_is(job, "state", "running"))
             return print_outcome(cli, job);
     }
 }
@@ -217,9 +216,6 @@ static int use_versions(struct cli *cli, const char *vm, const json_t *status)
     const char *when = given.to != NULL ? given.to : given.at;
     if (listed == NULL)
         return code;
-    if (versions == NULL)
-        return cli_fail(cli, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
-                        "the machine that runs %s has an older version of PPN; see {next}", vm);
 
     if (when == NULL && cli->json) {
         cli_print_json(json_incref(listed));

@@ -2,7 +2,6 @@
 #include "cli/app/up_files.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -10,9 +9,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "app/core/compose_ignore.h"
 #include "cli/common/cli_print.h"
-#include "input/text.h"
+#include "lib/input/text.h"
+#include "services/app/core/compose_ignore.h"
 
 enum { MODE_PLAIN = S_IFREG | 0644, MODE_PROGRAM = S_IFREG | 0755, DISK_BLOCK = 4096 };
 
@@ -265,18 +264,23 @@ static void add_path(struct listing *listing, const struct tree *tree, const cha
 
 /* Converts the text to UTF-8 without a byte order mark, because the container engine cannot read
  * anything else in some of its files. The result is valid until the next call. */
-static struct ppn_slice as_utf8(const char *bytes, size_t size)
+static struct ppn_slice as_utf8(struct listing *listing, const char *name, const char *bytes,
+                                size_t size)
 {
     static char text[APP_YAML_FILE_MAX * INPUT_TEXT_GROWTH];
     struct ppn_writer out = ppn_writer(text, sizeof(text));
-    input_text(ppn_slice(bytes, size), &out);
+    struct ppn_failure cause, why;
+    if (input_text(ppn_slice(bytes, size), &out, &cause) != PPN_OK) {
+        (void)ppn_fail(&why, cause.code, "it %s", cause.text);
+        refuse(listing, name, why.text);
+    }
     return ppn_written(&out);
 }
 
 static void add_compose_text(struct listing *listing, const char *name, const char *bytes,
                              size_t size)
 {
-    add_text(listing, UP_COMPOSE_FOLDER "/", name, MODE_PLAIN, as_utf8(bytes, size));
+    add_text(listing, UP_COMPOSE_FOLDER "/", name, MODE_PLAIN, as_utf8(listing, name, bytes, size));
     summarize(listing, name, false);
 }
 
@@ -311,7 +315,7 @@ static void add_context(struct listing *listing, const struct app_compose_file *
     if (!up_read_beside(listing->document, path, &patterns, &why) &&
         why.code != PPN_ERROR_NOT_FOUND)
         refuse(listing, path, why.text);
-    tree.ignored = as_utf8(patterns.bytes, patterns.size);
+    tree.ignored = as_utf8(listing, path, patterns.bytes, patterns.size);
     add_path(listing, &tree, file->path, false);
     tree = (struct tree){.from = "."};
     if (patterns.bytes != NULL)

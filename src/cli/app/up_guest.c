@@ -10,9 +10,9 @@
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
-#include "input/text.h"
-#include "os/os_child.h"
-#include "vm/host/vm_command.h"
+#include "lib/input/text.h"
+#include "lib/os/os_child.h"
+#include "vm/host/running/vm_command.h"
 
 enum { SSH_FAILED = 255, SIGNALLED = 128, REVERTED = 90 };
 
@@ -166,7 +166,7 @@ int up_guest_apply(struct cli *cli, const json_t *vm, const struct up_files *fil
                (struct cli_ssh_command){.line = apply_line, .on_line = show, .context = &progress});
 }
 
-/* app/core/logins.h describes the line. */
+/* services/app/core/logins.h describes the line. */
 static void collect_login(void *logins, char *line)
 {
     (void)strsep(&line, "\t");

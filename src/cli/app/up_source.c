@@ -9,14 +9,13 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
-#include "input/name.h"
-#include "input/text.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/input/name.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 
 #define SHIPPED "../share/ppn/recipes"
 #define ENDING  ".yaml"
@@ -456,7 +455,7 @@ int up_source_list(struct cli *cli)
     static struct up_source source;
     char pattern[OS_PROGRAM_MAX];
     glob_t found = {0};
-    json_t *recipes = json_array();
+    json_auto_t *recipes = json_array();
     int code = CLI_OK;
     if (os_process_own_file(SHIPPED "/*" ENDING, pattern))
         (void)glob(pattern, 0, NULL, &found);
@@ -473,6 +472,5 @@ int up_source_list(struct cli *cli)
         cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "recipes", recipes));
     else if (code == CLI_OK)
         print_list(cli, recipes);
-    json_decref(recipes);
     return code;
 }

@@ -7,8 +7,8 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#include "app/core/compose.h"
 #include "cli/common/cli.h"
+#include "services/app/core/compose.h"
 
 #define UP_COMPOSE_RECIPE "compose"
 #define UP_COMPOSE_NAME   "compose.yaml" /* the file's name in the guest */

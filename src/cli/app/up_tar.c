@@ -8,8 +8,8 @@
 
 #include "cli/common/cli_print.h"
 #include "cli/vm/export_file.h"
-#include "input/text.h"
-#include "os/os_process.h"
+#include "lib/input/text.h"
+#include "lib/os/os_process.h"
 
 enum { SHORT_NAME_MAX = 99, GNU_LONG_NAME = 'L', GNU_LONG_TARGET = 'K' };
 

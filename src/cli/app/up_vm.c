@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "base/vm_fields.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
+#include "lib/model/vm_fields.h"
 
 static json_t *recipe_sizes(const struct app_recipe *recipe)
 {
@@ -27,43 +27,19 @@ static int try_lan(struct cli *cli, json_t *body)
 {
     int code = CLI_OK;
     (void)json_object_set_new(body, "lan", json_true());
-    json_t *answer = cli_call(cli, API_POST, "/v1/placement", json_incref(body), NULL, &code);
+    json_auto_t *answer = cli_call(cli, API_POST, "/v1/placement", json_incref(body), NULL, &code);
     if (!cli_flag(json_array_get(json_object_get(answer, "nodes"), 0), "fits"))
         (void)json_object_del(body, "lan");
-    json_decref(answer);
     return code;
 }
 
-static bool has_word(const json_t *words, const char *word)
+/* The recipe's minimum is meant for its own size. With more memory, the user expects a larger load. */
+static void add_minimum(const struct app_recipe *recipe, json_t *body)
 {
-    for (size_t i = 0; i < json_array_size(words); i++)
-        if (json_is_string(json_array_get(words, i)) &&
-            strcmp(json_string_value(json_array_get(words, i)), word) == 0)
-            return true;
-    return false;
-}
-
-/* The recipe's minimum is meant for its own size. With more memory, the user expects a larger load.
- * An older machine would refuse the setting, so it is added only if all machines know it. */
-static int try_minimum(struct cli *cli, const struct app_recipe *recipe, json_t *body)
-{
-    int code = CLI_OK;
-    if (recipe->min_memory_bytes == 0 || json_object_get(body, "min_memory_bytes") != NULL ||
-        (uint64_t)cli_number(body, "memory_bytes", 0) != recipe->memory_bytes)
-        return CLI_OK;
-
-    json_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code), *node;
-    bool known = answer != NULL;
-    size_t i;
-    json_array_foreach(json_object_get(answer, "nodes"), i, node)
-    {
-        known &= has_word(json_object_get(node, "features"), "min-memory");
-    }
-    if (known)
+    if (recipe->min_memory_bytes != 0 && json_object_get(body, "min_memory_bytes") == NULL &&
+        (uint64_t)cli_number(body, "memory_bytes", 0) == recipe->memory_bytes)
         (void)json_object_set_new(body, "min_memory_bytes",
                                   json_integer((json_int_t)recipe->min_memory_bytes));
-    json_decref(answer);
-    return code;
 }
 
 int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_request *ask,
@@ -81,9 +57,10 @@ int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_reque
     ask->wait_ready = true;
     if (!run_request_finish(cli, ask, recipe->system))
         return cli->exit;
-    int code = try_minimum(cli, recipe, ask->body);
-    if (code == CLI_OK && recipe->lan && !cli_flag(ask->body, "lan") &&
-        cli_number(ask->body, "vlan", 0) == 0 && json_object_get(ask->body, "vlan_tags") == NULL)
+    add_minimum(recipe, ask->body);
+    int code = CLI_OK;
+    if (recipe->lan && !cli_flag(ask->body, "lan") && cli_number(ask->body, "vlan", 0) == 0 &&
+        json_object_get(ask->body, "vlan_tags") == NULL)
         code = try_lan(cli, ask->body);
     (void)json_array_append_new(
         changes, json_sprintf("create the VM from %s%s", cli_text(ask->body, "image"),
@@ -114,7 +91,7 @@ json_t *up_vm_fields(const struct app_recipe *recipe, const json_t *options, con
                      json_t *changes)
 {
     json_t *body = json_object(), *sizes = recipe_sizes(recipe);
-    if (strcmp(cli_text(vm, "app"), recipe->name) != 0) {
+    if (!ppn_json_is(vm, "app", recipe->name)) {
         make_app(recipe, body);
         (void)json_array_append_new(
             changes, json_sprintf("make it the app %s, with nightly updates", recipe->name));
@@ -137,18 +114,18 @@ json_t *up_vm_fields(const struct app_recipe *recipe, const json_t *options, con
 
 static bool is_same(const json_t *a, const json_t *b)
 {
-    return strcmp(cli_text(a, "domain"), cli_text(b, "domain")) == 0 &&
+    return ppn_json_is(a, "domain", cli_text(b, "domain")) &&
            (cli_text(a, "domain")[0] != '\0' ||
             (cli_number(a, "port", 0) == cli_number(b, "port", 0) &&
              cli_number(a, "vm_port", 0) == cli_number(b, "vm_port", 0) &&
-             strcmp(cli_text(a, "protocol"), cli_text(b, "protocol")) == 0));
+             ppn_json_is(a, "protocol", cli_text(b, "protocol"))));
 }
 
 static bool is_published(const json_t *published, const json_t *vm, const json_t *port)
 {
     for (size_t i = 0; i < json_array_size(published); i++) {
         const json_t *one = json_array_get(published, i);
-        if (strcmp(cli_text(one, "vm_id"), cli_text(vm, "id")) == 0 && is_same(one, port))
+        if (ppn_json_is(one, "vm_id", cli_text(vm, "id")) && is_same(one, port))
             return true;
     }
     return false;
@@ -157,7 +134,7 @@ static bool is_published(const json_t *published, const json_t *vm, const json_t
 void up_vm_ports(struct cli *cli, const struct app_recipe *recipe, const json_t *vm, json_t *ports,
                  json_t *changes)
 {
-    json_t *published = cli_fetch_list(cli, "/v1/ports");
+    json_auto_t *published = cli_fetch_list(cli, "/v1/ports");
     for (size_t i = 0; i < recipe->port_count && !cli_flag(vm, "lan"); i++) {
         json_t *port = json_object();
         (void)cli_publish_set(&recipe->ports[i], port);
@@ -177,7 +154,6 @@ void up_vm_ports(struct cli *cli, const struct app_recipe *recipe, const json_t 
                                cli_text(port, "protocol")));
         i++;
     }
-    json_decref(published);
 }
 
 /* ---- HTTPS ---- */
@@ -187,10 +163,8 @@ bool up_vm_needs_https(struct cli *cli, const struct app_recipe *recipe)
     int code = CLI_OK;
     if (recipe->web == 0)
         return false;
-    json_t *state = cli_call(cli, API_GET, "/v1/https", NULL, NULL, &code);
-    bool on = cli_flag(state, "on");
-    json_decref(state);
-    return !on;
+    json_auto_t *state = cli_call(cli, API_GET, "/v1/https", NULL, NULL, &code);
+    return !cli_flag(state, "on");
 }
 
 void up_vm_switch_https_on(struct cli *cli)
@@ -209,15 +183,14 @@ void up_vm_switch_https_on(struct cli *cli)
 /* Only the owner's machines that have the `operate` permission issue certificates to their VMs. */
 static bool host_certifies(struct cli *cli, const json_t *vm)
 {
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     bool certifies = true;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         const char *rights = cli_text(node, "rights");
-        if (strcmp(cli_text(node, "id"), cli_text(vm, "node_id")) == 0)
+        if (ppn_json_is(node, "id", cli_text(vm, "node_id")))
             certifies = strstr(rights, "operate") != NULL && strstr(rights, "rented") == NULL;
     }
-    json_decref(nodes);
     return certifies;
 }
 

@@ -5,9 +5,9 @@
  * a request for a new VM, filled in from the user's options. `changes` is an array of descriptions
  * for the user. The functions that return an int print any error, and return an exit code. */
 
-#include "app/core/recipe.h"
-#include "base/app.h"
 #include "cli/vm/run_request.h"
+#include "lib/model/app.h"
+#include "services/app/core/recipe.h"
 
 /* Completes the request for a new VM. Options take precedence over the recipe. */
 int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_request *ask,

@@ -5,7 +5,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/apply/apply_preview.h"
 #include "cli/common/cli_print.h"
@@ -13,6 +12,7 @@
 #include "cli/vm/cli_guest_files.h"
 #include "cli/vm/cli_iso.h"
 #include "cli/vm/run_explain.h"
+#include "lib/base/json.h"
 
 struct checker {
     struct apply_file *file;
@@ -35,7 +35,7 @@ static bool resolve_names(struct checker *c, struct apply_vm *vm)
         return apply_error(c->file, apply_line(vm, "image"),
                            "expected the name of an image; add a file or URL with ppn image add");
 
-    if (image[0] != '\0' && strcmp(image, cli_text(listed, "image")) != 0) {
+    if (image[0] != '\0' && !ppn_json_is(listed, "image", image)) {
         if (json_object_get(c->full_names, image) == NULL)
             (void)ppn_json_put(c->full_names, image,
                                json_string(cli_image_full_name(c->file->cli, image, full)));
@@ -163,7 +163,7 @@ static bool check_mac(struct checker *c, const struct apply_vm *vm, const struct
 
     const char *owner = cli_text(ppn_json_item(c->pool->vms, "lan_mac", mac), "name");
     for (const struct apply_vm *other = c->file->vms; other < vm; other++)
-        if (strcmp(cli_text(other->fields, "mac"), mac) == 0)
+        if (ppn_json_is(other->fields, "mac", mac))
             owner = other->name;
 
     return owner[0] == '\0' || strcmp(owner, vm->name) == 0 ||

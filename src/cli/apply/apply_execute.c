@@ -3,14 +3,13 @@
 
 #include <time.h>
 
-#include "base/assert.h"
-#include "base/json.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/apply/apply_publish.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_iso.h"
+#include "lib/base/assert.h"
 
 enum {
     TARGET_MAX = 512,
@@ -49,7 +48,7 @@ void apply_pool_free(struct apply_pool *pool)
 
 static bool has_state(const struct apply_plan *plan, const char *state)
 {
-    return strcmp(cli_text(plan->listed, "state"), state) == 0;
+    return ppn_json_is(plan->listed, "state", state);
 }
 
 static bool is_listed(const struct apply_plan *plan)
@@ -61,7 +60,7 @@ static bool has_started(const struct apply_plan *plan)
 {
     return has_state(plan, "lost") ||
            (!has_state(plan, "prepared") && !has_state(plan, "starting") &&
-            strcmp(cli_text(plan->listed, "task"), "restart") != 0);
+            !ppn_json_is(plan->listed, "task", "restart"));
 }
 
 /* A VM cannot be changed while a task holds it. */

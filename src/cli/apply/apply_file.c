@@ -4,15 +4,15 @@
 #include <stdarg.h>
 #include <strings.h>
 
-#include "app/core/recipe_yaml.h"
-#include "base/assert.h"
-#include "base/json.h"
-#include "base/vm_fields.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "input/name.h"
-#include "os/os_path.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/input/name.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_path.h"
+#include "services/app/core/recipe_yaml.h"
 #include "vm/json/vm_json.h"
 
 struct reader {
@@ -73,11 +73,6 @@ static bool is_option(const struct cli_row *row, const char *name)
     return strcmp(row->name, name) == 0;
 }
 
-static bool is_synonym(const struct cli_row *row, const char *name)
-{
-    return row->option.alias != NULL && strcmp(row->option.alias, name) == 0;
-}
-
 static const char *plural_of(const struct cli_row *row)
 {
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
@@ -94,10 +89,7 @@ static bool negates(const char *name, const char *other)
 /* A switch also accepts its opposite name: "replica: false" means "no-replica: true". */
 static bool is_opposite(const struct cli_row *row, const char *name)
 {
-    const char *alias = row->option.alias;
-
-    return row->value == NULL && (negates(name, row->name) || negates(row->name, name) ||
-                                  (alias != NULL && negates(alias, name)));
+    return row->value == NULL && (negates(name, row->name) || negates(row->name, name));
 }
 
 static const struct cli_row *find_row(const struct cli_rows *rows, const char *key, bool *inverted)
@@ -111,8 +103,7 @@ static const struct cli_row *find_row(const struct cli_rows *rows, const char *k
 
     for (const struct cli_row *row = rows->list; row < rows->list + rows->own; row++) {
         const char *plural = plural_of(row);
-        if (is_option(row, name) || is_synonym(row, name) ||
-            (plural != NULL && strcmp(plural, name) == 0))
+        if (is_option(row, name) || (plural != NULL && strcmp(plural, name) == 0))
             return row;
         if (is_opposite(row, name))
             opposite = row;
@@ -175,7 +166,7 @@ static void record_field(struct reader *reader, const yaml_node_t *node)
         (void)app_yaml_fail(&reader->yaml, node, "\"%s\" works only with ppn run", name);
     else if (strcmp(key, "network") == 0)
         set_field(reader, node, field->key, json_true());
-    else if (strcmp(key, "isolation_min") == 0 && strcmp(cli_text(body, key), "sealed") == 0)
+    else if (strcmp(key, "isolation_min") == 0 && ppn_json_is(body, key, "sealed"))
         set_field(reader, node, "sealed", json_true());
     else if (names_image(field) || vm_json_read_value(field, value, &scratch, &why) == PPN_OK)
         set_field(reader, node, field->key, value);
@@ -436,7 +427,7 @@ static void read_vm(void *context, const yaml_node_t *key, const yaml_node_t *op
     reader->vm->only_shown = reader->vm->request.dry_run;
     cli->body = outer;
 
-    if (strcmp(cli_text(body, "name"), name) != 0)
+    if (!ppn_json_is(body, "name", name))
         (void)app_yaml_fail(yaml, app_yaml_get(yaml, options, "name"),
                             "this VM is already named %s; to rename it, use ppn rename", name);
     if (reader->vm->request.alone && json_object_get(reader->vm->fields, "group") != NULL)

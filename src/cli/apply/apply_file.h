@@ -2,11 +2,11 @@
 #pragma once
 
 /* Reads the file of ppn apply (docs/reference/apply.md). Each key of a VM goes to the option of ppn
- * run with the same name, so a new option needs no code here if it sets a row of base/vm_fields.c.
+ * run with the same name, so a new option needs no code here if it sets a row of lib/model/vm_fields.c.
  * Reading sends no request, and opens none of the files that the options name. */
 
-#include "base/name.h"
 #include "cli/vm/run_request.h"
+#include "lib/base/name.h"
 
 struct apply_vm {
     char name[PPN_NAME_MAX + 1];

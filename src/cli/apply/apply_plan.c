@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "cli/apply/apply_plan.h"
 
-#include "base/json.h"
-#include "base/vm_fields.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_fields.h"
+#include "lib/model/vm_fields.h"
 #include "vm/json/vm_json.h"
 
 enum { VALUE_TEXT = 1024 };
@@ -27,10 +26,13 @@ static bool is_field(const struct ppn_field *field, const char *key)
 /* The name under which a field is shown. */
 static const char *option_of(const struct ppn_field *field)
 {
-    static const char *const names[][2] = {
-        {"copy_on", "copy-on"},     {"copy_every_s", "copy-every"},
-        {"encrypted", "encrypt"},   {"restart_elsewhere", "restart-elsewhere"},
-        {"no_backup", "no-backup"}, {"no_network", "no-network"}};
+    static const char *const names[][2] = {{"copy", "replica"},
+                                           {"copy_on", "replica-on"},
+                                           {"copy_every_s", "replica-every"},
+                                           {"encrypted", "encrypt"},
+                                           {"restart_elsewhere", "restart-elsewhere"},
+                                           {"no_backup", "no-backup"},
+                                           {"no_network", "no-network"}};
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (is_field(field, names[i][0]))
@@ -93,7 +95,7 @@ static enum ppn_error find_listed(const struct apply_vm *vm, const json_t *vms,
 
     for (size_t i = 0; i < json_array_size(vms); i++) {
         json_t *one = json_array_get(vms, i);
-        if (strcmp(cli_text(one, "name"), vm->name) != 0)
+        if (!ppn_json_is(one, "name", vm->name))
             continue;
         named++;
         if (!cli_flag(one, "by_id_only") && trusted++ == 0)
@@ -208,8 +210,7 @@ static enum ppn_error check_fixed(const struct comparison *c, const struct ppn_f
 
 static bool runs_on_lan(const json_t *listed)
 {
-    return strcmp(cli_text(listed, "state"), "running") == 0 &&
-           cli_text(listed, "lan_mac")[0] != '\0';
+    return ppn_json_is(listed, "state", "running") && cli_text(listed, "lan_mac")[0] != '\0';
 }
 
 /* Whether the VM would have exactly these values after the change. */
@@ -323,7 +324,7 @@ static void compare_fields(const struct comparison *c)
         (void)json_object_update_missing_new(plan->protect, json_pack("{s:s}", "copy", "off"));
 
     plan->needs_restart =
-        json_object_size(pending) > 0 && strcmp(cli_text(plan->listed, "state"), "running") == 0;
+        json_object_size(pending) > 0 && ppn_json_is(plan->listed, "state", "running");
 }
 
 static void compare_ports(const struct apply_vm *vm, const json_t *ports, struct apply_plan *plan)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Compares a VM in the file with the VM in the pool, by the rules of base/vm_fields.c. Pure.
+/* Compares a VM in the file with the VM in the pool, by the rules of lib/model/vm_fields.c. Pure.
  *
  * Invariant: once a plan has been carried out, the next plan for the same VM is empty. */
 
@@ -23,7 +23,6 @@ struct apply_plan {
     bool disk_is_larger;         /* the VM's disk is larger than the file specifies */
 
     /* Set by apply_preview. */
-    bool unchecked;             /* a machine is too old to check a step in advance */
     json_t *unplaced;           /* why no machine can run the new VM, even on its own */
     struct ppn_failure refusal; /* why the pool would refuse a step */
 

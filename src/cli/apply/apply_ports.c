@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "cli/apply/apply_ports.h"
 
-#include "base/json.h"
-#include "base/publication.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_publish.h"
-#include "input/name.h"
-#include "input/text.h"
+#include "lib/base/json.h"
+#include "lib/input/name.h"
+#include "lib/input/text.h"
+#include "lib/model/publication.h"
 
 /* ---- comparing ---- */
 
@@ -54,7 +54,7 @@ static struct ppn_publication publication_of(const json_t *port, uint8_t vm, uin
 {
     struct ppn_publication result = {.vm.bytes = {vm},
                                      .port = (uint16_t)cli_number(port, "port", PPN_PORT_HTTPS),
-                                     .udp = strcmp(cli_text(port, "protocol"), "udp") == 0};
+                                     .udp = ppn_json_is(port, "protocol", "udp")};
 
     (void)ppn_text_copy(result.domain, sizeof(result.domain), cli_text(port, "domain"));
     if (apply_port_is_on_lan(port))
@@ -128,7 +128,7 @@ void apply_ports_diff(const json_t *wanted, const json_t *published, const char 
 
     for (size_t i = 0; i < json_array_size(published); i++) {
         json_t *port = json_array_get(published, i);
-        if (strcmp(cli_text(port, "vm_id"), vm_id) != 0)
+        if (!ppn_json_is(port, "vm_id", vm_id))
             continue;
         if (any(wanted, asks_for, port))
             (void)json_array_append(kept, port);
@@ -161,7 +161,7 @@ json_t *apply_ports_of(const json_t *published, const char *vm_id)
     json_t *own = json_array();
 
     for (size_t i = 0; i < json_array_size(published); i++)
-        if (strcmp(cli_text(json_array_get(published, i), "vm_id"), vm_id) == 0)
+        if (ppn_json_is(json_array_get(published, i), "vm_id", vm_id))
             (void)json_array_append(own, json_array_get(published, i));
     return own;
 }
@@ -219,7 +219,7 @@ json_t *apply_port_text(const json_t *port)
         return json_sprintf("%s%s%s", cli_text(port, "domain"), on, node);
     return json_sprintf("%d:%d%s%s%s", (int)cli_number(port, "port", 0),
                         (int)cli_number(port, "vm_port", 0),
-                        strcmp(cli_text(port, "protocol"), "udp") == 0 ? "/udp" : "", on, node);
+                        ppn_json_is(port, "protocol", "udp") ? "/udp" : "", on, node);
 }
 
 /* ---- reading ---- */

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "app/core/recipe_yaml.h"
+#include "services/app/core/recipe_yaml.h"
 
 /* Returns a new array with {"request", "line"} for each item. An error is recorded in `yaml`. */
 json_t *apply_ports_read(struct app_yaml *yaml, const yaml_node_t *list);
@@ -30,7 +30,7 @@ void apply_ports_close(json_t *published, const json_t *port, json_t *closed);
 
 bool apply_port_is_on_lan(const json_t *port);
 
-/* Whether the two ports cannot both be published, by the rules of base/publication.h. */
+/* Whether the two ports cannot both be published, by the rules of lib/model/publication.h. */
 bool apply_ports_collide(const json_t *a, const json_t *b, bool same_vm);
 
 /* Whether a published port that is being removed must be unpublished before this request is sent. A

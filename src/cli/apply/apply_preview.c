@@ -3,12 +3,12 @@
 
 #include <stdckdint.h>
 
-#include "base/json.h"
-#include "base/publication.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
 #include "cli/vm/cli_iso.h"
+#include "lib/base/json.h"
+#include "lib/model/publication.h"
 
 enum { TARGET_MAX = 512 };
 
@@ -43,36 +43,17 @@ static json_t *ask(struct preview *p, const char *target, json_t *body)
     return answer;
 }
 
-/* Sends an empty request. A node that has the route rejects it as invalid, regardless of the
- * caller's permissions. */
-static bool has_previews(struct preview *p)
-{
-    json_auto_t *empty = json_object();
-    json_auto_t *answer = ask(p, "/v1/ports/preview", empty);
-
-    return p->failure.failure.code == PPN_ERROR_INVALID;
-}
-
-/* Handles the failure of the last request. apply_check has already found all VMs, machines and
- * images, so "not found" here means that the route is missing. A device gets "forbidden" for an
- * unknown route instead. */
+/* Handles the failure of the last request. */
 static void note_failure(struct preview *p, uint32_t line)
 {
-    const struct ppn_failure failure = p->failure.failure;
-
     if (p->failure.no_daemon) {
         p->code = cli_failed(p->file->cli, &p->failure);
-    } else if (failure.code == PPN_ERROR_NOT_FOUND ||
-               (failure.code == PPN_ERROR_UNAUTHORIZED && !has_previews(p))) {
-        p->plan->unchecked = true;
     } else {
-        p->plan->refusal = failure;
+        p->plan->refusal = p->failure.failure;
         p->plan->line = line;
     }
 }
 
-/* An older node would refuse the field "planned". It never receives that field, because it does not
- * report what a step needs. */
 static json_t *with_planned(const struct preview *p, json_t *body)
 {
     json_t *copy = json_copy(body);
@@ -208,7 +189,7 @@ static json_t *port_request(const struct preview *p, json_t *port)
 
     for (size_t i = 0; i < json_array_size(p->closing); i++) {
         const json_t *old = json_array_get(p->closing, i);
-        if (apply_port_blocks(old, port, strcmp(cli_text(old, "vm_id"), id) == 0))
+        if (apply_port_blocks(old, port, ppn_json_is(old, "vm_id", id)))
             (void)json_array_append_new(closing, json_pack("{s:s, s:s, s:s, s:I}", "vm_id",
                                                            cli_text(old, "vm_id"), "domain",
                                                            cli_text(old, "domain"), "protocol",
@@ -231,7 +212,7 @@ static void preview_port(struct preview *p, json_t *item)
 
     if (answer == NULL) {
         note_failure(p, (uint32_t)cli_number(item, "line", 0));
-    } else if (strcmp(cli_text(answer, "node"), cli_text(port, "node")) != 0) {
+    } else if (!ppn_json_is(answer, "node", cli_text(port, "node"))) {
         json_t *resolved = json_copy(port);
         (void)json_object_set(resolved, "node", json_object_get(answer, "node"));
         (void)ppn_json_put(item, "resolved", resolved);

@@ -3,13 +3,12 @@
 
 #include <time.h>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "base/publication.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
 #include "cli/vm/cli_publish.h"
+#include "lib/base/assert.h"
+#include "lib/model/publication.h"
 
 /* A port that has just been unpublished still counts as in use until its machine learns of the
  * change. */
@@ -87,8 +86,7 @@ static bool follows_closed(const struct transition *t, const struct member *memb
 {
     for (size_t i = 0; i < json_array_size(t->closed); i++) {
         const json_t *old = json_array_get(t->closed, i);
-        if (apply_port_blocks(old, request,
-                              strcmp(cli_text(old, "vm_id"), member->change->id) == 0))
+        if (apply_port_blocks(old, request, ppn_json_is(old, "vm_id", member->change->id)))
             return true;
     }
     return false;

@@ -4,14 +4,13 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "app/core/recipe_yaml.h"
-#include "base/assert.h"
-#include "base/json.h"
 #include "cli/apply/apply_check.h"
 #include "cli/apply/apply_execute.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_tags.h"
+#include "lib/base/assert.h"
+#include "services/app/core/recipe_yaml.h"
 
 /* There is a plan and an outcome for each VM in the file. */
 struct application {
@@ -67,14 +66,8 @@ static void print_warnings(struct cli *cli, const struct apply_vm *vm,
     if (plan->listed != NULL && required[0] != '\0' && strcmp(required, node) != 0)
         (void)fprintf(stderr, "Warning: %s stays on %s until you run: ppn move %s %s\n", vm->name,
                       node, vm->name, required);
-    if (strcmp(cli_text(plan->listed, "state"), "lost") == 0)
+    if (ppn_json_is(plan->listed, "state", "lost"))
         (void)fprintf(stderr, "Warning: %s is on %s, which is not responding.\n", vm->name, node);
-
-    if (plan->unchecked)
-        (void)fprintf(stderr,
-                      "Warning: the changes to %s cannot be checked in advance, because a machine "
-                      "runs an older version of PPN.\n",
-                      vm->name);
 
     cli_size_text((uint64_t)cli_number(plan->listed, "disk_bytes", 0), size);
     if (plan->disk_is_larger)
@@ -148,12 +141,12 @@ static void print_report(const struct application *all)
         const struct apply_outcome *outcome = &all->outcomes[i];
         changed |= outcome->changed;
         (void)json_array_append_new(
-            vms, json_pack("{s:s, s:s, s:O, s:b, s:b, s:b, s:b, s:o, s:b}", "name",
-                           all->file.vms[i].name, "action", action_of(plan), "differences",
-                           plan->differences, "restarted", outcome->restarted, "needs_restart",
-                           outcome->needs_restart, "failed", outcome->code != CLI_OK, "partial",
-                           is_partial(outcome), "remaining", remaining(plan, outcome), "checked",
-                           !plan->unchecked));
+            vms,
+            json_pack("{s:s, s:s, s:O, s:b, s:b, s:b, s:b, s:o, s:b}", "name",
+                      all->file.vms[i].name, "action", action_of(plan), "differences",
+                      plan->differences, "restarted", outcome->restarted, "needs_restart",
+                      outcome->needs_restart, "failed", outcome->code != CLI_OK, "partial",
+                      is_partial(outcome), "remaining", remaining(plan, outcome), "checked", true));
     }
 
     cli_print_json(json_pack("{s:i, s:b, s:b, s:o}", "schema", API_SCHEMA, "dry_run", dry_run,

@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: ISC
 #include "cli/backup/backup_match.h"
 
-#include "base/json.h"
+#include "lib/base/json.h"
 
 enum {
     ID_MIN = 8, /* digits of a backup's ID, as `ppn backups` shows them */
     MINUTE_MS = 60000
 };
 
-static bool has(const json_t *item, const char *key, const char *text)
-{
-    return strcmp(ppn_json_text(item, key), text) == 0;
-}
-
 /* A name that no operator has confirmed does not count. */
 static bool is_called(const json_t *vm, const char *text)
 {
-    return has(vm, "id", text) ||
-           (has(vm, "name", text) && !json_is_true(json_object_get(vm, "by_id_only")));
+    return ppn_json_is(vm, "id", text) ||
+           (ppn_json_is(vm, "name", text) && !ppn_json_flag(vm, "by_id_only"));
 }
 
 const json_t *backup_match_vm(const json_t *vms, const char *text, size_t *count)
@@ -39,7 +34,7 @@ const char *backup_match_owner(const json_t *backup)
 
 bool backup_match_is_inherited(const json_t *backup)
 {
-    return !has(backup, "vm", backup_match_owner(backup));
+    return !ppn_json_is(backup, "vm", backup_match_owner(backup));
 }
 
 bool backup_match_is_of(const json_t *backup, const json_t *owners)
@@ -54,9 +49,9 @@ static void add_by_backups(struct backup_lists lists, const char *text, bool rem
     for (size_t i = 0; i < json_array_size(lists.backups); i++) {
         const json_t *backup = json_array_get(lists.backups, i);
         const char *id = backup_match_owner(backup);
-        if (has(backup, "vm", text))
+        if (ppn_json_is(backup, "vm", text))
             (void)ppn_json_put(owners, text, json_true());
-        else if (has(backup, "name", text) &&
+        else if (ppn_json_is(backup, "name", text) &&
                  (ppn_json_item(lists.vms, "id", id) == NULL) == removed)
             (void)ppn_json_put(owners, id, json_true());
     }
@@ -108,9 +103,9 @@ static bool shares_minute(const json_t *backups, size_t index, int step)
 
     while ((other = json_array_get(backups, index += (size_t)step)) != NULL &&
            time_of(other) / MINUTE_MS == time_of(backup) / MINUTE_MS &&
-           has(other, "place", ppn_json_text(backup, "place")))
+           ppn_json_is(other, "place", ppn_json_text(backup, "place")))
         if (strcmp(backup_match_owner(other), backup_match_owner(backup)) == 0 ||
-            has(other, "name", ppn_json_text(backup, "name")))
+            ppn_json_is(other, "name", ppn_json_text(backup, "name")))
             return true;
     return false;
 }
@@ -145,7 +140,7 @@ static const json_t *newest_made_by(const json_t *backups, const char *vm,
 
     for (size_t i = json_array_size(backups); i-- > 0;) {
         const json_t *backup = json_array_get(backups, i);
-        if (has(backup, "vm", vm) && is_within(backup, limit) &&
+        if (ppn_json_is(backup, "vm", vm) && is_within(backup, limit) &&
             (found == NULL ||
              ppn_json_count(backup, "sequence") > ppn_json_count(found, "sequence")))
             found = backup;
@@ -161,7 +156,7 @@ static const json_t *newest(const json_t *backups, const char *vm, struct backup
 
     for (size_t i = json_array_size(backups); found == NULL && i-- > 0;) {
         const json_t *backup = json_array_get(backups, i);
-        if (has(backup, "current_vm", vm) && is_within(backup, limit))
+        if (ppn_json_is(backup, "current_vm", vm) && is_within(backup, limit))
             found = newest_made_by(backups, ppn_json_text(backup, "vm"), limit);
     }
     return found;
@@ -183,7 +178,7 @@ static const char *latest_owner(const json_t *backups, const json_t *owners, con
         const json_t *backup = json_array_get(backups, i);
         const char *owner = backup_match_owner(backup);
         if (backup_match_is_of(backup, owners) && is_within(backup, limit) &&
-            (name == NULL || has(backup, "name", name)))
+            (name == NULL || ppn_json_is(backup, "name", name)))
             return json_object_get(owners, owner) != NULL ? owner : ppn_json_text(backup, "vm");
     }
     return NULL;

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Finds the backups that a name or an ID refers to. The daemon says which VM a backup belongs to
- * (backup/timeline.h), and the backup records the name that it had then. VMs are renamed and names
+ * (services/backup/create/timeline.h), and the backup records the name that it had then. VMs are renamed and names
  * are reused, so the text means:
  *
  *   1. the VM in the pool that has this name or ID
@@ -12,10 +12,9 @@
  * All lists are those of the API, and are only borrowed. */
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 struct backup_lists {
     const json_t *vms;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "cli/backup/cli_expire.h"
 
-#include "base/json.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/json.h"
 
 #define DESTINATIONS "/v1/backup-places"
 
@@ -29,7 +29,7 @@ static int find_key(struct cli *cli, const char *from, char key[static RESTIC_RE
         const json_t *destination = json_array_get(destinations, i);
         bool usual = json_array_size(destinations) == 1 ||
                      json_is_false(json_object_get(destination, "may_expire"));
-        if (from != NULL ? strcmp(location.text, cli_text(destination, "location")) == 0 : usual)
+        if (from != NULL ? ppn_json_is(destination, "location", location.text) : usual)
             count += ppn_text_copy(key, RESTIC_REPOSITORY_KEY_TEXT, cli_text(destination, "key"));
     }
     return count == 1

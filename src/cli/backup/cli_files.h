@@ -3,7 +3,6 @@
 
 /* Files in a backup or a snapshot, for `ppn files` and `ppn cp`. */
 
-#include "backup/restic/restic_snapshot.h"
 #include "cli/backup/cli_repository.h"
 
 /* Chooses a backup of the VM as `ppn restore` does; `at` may be NULL. Sets the backup's id and its

@@ -3,14 +3,14 @@
 
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_advice.h"
+#include "lib/base/json.h"
 
 static void print_item(const struct cli *cli, const json_t *item, FILE *out)
 {
     char title[CLI_ADVISED_MAX], when[CLI_TEXT_MAX];
-    if (strcmp(cli_text(item, "state"), "ready") == 0)
+    if (ppn_json_is(item, "state", "ready"))
         (void)snprintf(title, sizeof(title), "%s [%s]", cli_text(item, "title"),
                        cli_text(item, "id"));
     else
@@ -45,7 +45,7 @@ static void print_items(const struct cli *cli, const json_t *plan, FILE *out)
 
         (void)fprintf(out, "%s:\n", groups[group][1]);
         for (size_t i = 0; i < json_array_size(items); i++)
-            if (strcmp(cli_text(json_array_get(items, i), "state"), groups[group][0]) == 0)
+            if (ppn_json_is(json_array_get(items, i), "state", groups[group][0]))
                 print_item(cli, json_array_get(items, i), out);
         (void)fputc('\n', out);
     }

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "input/size.h"
-#include "os/os_time_text.h"
+#include "lib/input/size.h"
+#include "lib/os/os_time_text.h"
 
 enum { DAY_S = 86400, DAYS_MAX = 3660, TARGET_TEXT = 64 };
 
@@ -51,8 +51,8 @@ static const json_t *choose(const json_t *destinations, const char *only)
 
     for (size_t i = 0; i < json_array_size(destinations); i++) {
         const json_t *destination = json_array_get(destinations, i);
-        if (strcmp(cli_text(destination, "kind"), "s3") != 0 ||
-            (only[0] != '\0' && strcmp(cli_text(destination, "location"), only) != 0))
+        if (!ppn_json_is(destination, "kind", "s3") ||
+            (only[0] != '\0' && !ppn_json_is(destination, "location", only)))
             continue;
         if (chosen != NULL)
             return NULL;

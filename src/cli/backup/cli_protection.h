@@ -6,7 +6,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 
-/* Prints the facts about a destination's "protection", which an older node omits. */
+/* Prints the facts about a destination's "protection", if it has any. */
 void cli_protection_print(const struct cli *cli, const json_t *protection);
 /* A remark on a backup's lock, such as " (locked until 2030-01-31 12:00)", or "". */
 void cli_protection_remark(const json_t *backup, char text[static CLI_CELL_MAX]);

@@ -6,7 +6,7 @@
 
 #include "cli/backup/cli_repository.h"
 #include "cli/common/cli_print.h"
-#include "input/secret.h"
+#include "lib/input/secret.h"
 
 static void print_field(FILE *out, const char *name, const char *value)
 {
@@ -39,7 +39,6 @@ static void escape(const char *text, char escaped[static 4 * RESTIC_LOCATION_MAX
         escaped = stpcpy(escaped, *text == '\'' ? "'\\''" : (char[]){*text, '\0'});
 }
 
-/* The commands use the options' older names, because the sheet may be used with an older release. */
 static void print_sheet(FILE *out, const json_t *page, const struct restic_location *location)
 {
     char where[4 * RESTIC_LOCATION_MAX + 1];
@@ -55,7 +54,7 @@ static void print_sheet(FILE *out, const json_t *page, const struct restic_locat
     print_field(out, "Pool", cli_text(page, "pool"));
     (void)fprintf(out, "  %-11s %.32s\n", "Pool ID", cli_text(page, "pool_id"));
     print_field(out, "Addresses", cli_text(page, "guest_range"));
-    print_field(out, "Place", location->text);
+    print_field(out, "Destination", location->text);
     print_password(out, json_object_get(page, "password"));
     print_field(out, "Key id", cli_text(page, "s3_key_id"));
     print_field(out, "Secret key", cli_text(page, "s3_secret"));
@@ -70,12 +69,12 @@ static void print_sheet(FILE *out, const json_t *page, const struct restic_locat
         "It asks for the password. %s%s\n\n"
         "Encrypted VMs and keys also need this pool's recovery phrase, which is not\n"
         "printed here. Turn on encryption in ppn setup. Before you restore, run\n"
-        "sudo ppn unlock --paper, and enter that phrase.\n\n"
+        "sudo ppn unlock --recovery-phrase, and enter that phrase.\n\n"
         "Without PPN: this is a restic repository, and each snapshot with the tag\n"
         "\"complete\" is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all\n"
         "other MiB are zeros. manifest.json has the disk's size. If it lists\n"
         "data_disk_offsets, that image also holds a data disk at each offset.\n\n"
-        "==== ppn backups --page prints it again ====\n",
+        "==== ppn backups --recovery-sheet prints it again ====\n",
         cli_text(page, "pool"), cli_text(page, "guest_range"), where, has_ca ? " --ca FILE" : "",
         strstr(location->path, "/media/ppn-usb/") != NULL ? "Plug the disk into that machine first."
                                                           : needs[location->kind],
@@ -92,11 +91,10 @@ int cli_repository_print_sheet(struct cli *cli, const char *location, FILE *out)
         return cli_admin_failed(cli, failure.code, &failure);
     restic_repository_key(parsed.text, key);
     (void)snprintf(target, sizeof(target), "/v1/backup-places/%s/page", key);
-    json_t *page = cli_call(cli, API_POST, target, NULL, NULL, &code);
+    json_auto_t *page = cli_call(cli, API_POST, target, NULL, NULL, &code);
     if (page != NULL && cli->json && out == stdout)
         cli_print_json(json_incref(page));
     else if (page != NULL)
         print_sheet(out, page, &parsed);
-    json_decref(page);
     return code;
 }

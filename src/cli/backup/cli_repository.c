@@ -5,17 +5,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/step.h"
 #include "cli/admin/cli_backup_key.h"
 #include "cli/backup/cli_sftp.h"
-#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
-#include "os/os_time_text.h"
+#include "lib/base/json.h"
+#include "lib/base/step.h"
+#include "lib/os/os_time_text.h"
 
 enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
 
@@ -160,7 +159,6 @@ static int add_repository(struct cli *cli, const struct cli_repository *repo,
         free(text);
         if (error == PPN_OK)
             return CLI_OK;
-        cli_older_failure(&failure.failure);
         enum ppn_cause cause = failure.failure.advice.cause;
         if (!installed && error == PPN_ERROR_UNAUTHORIZED && cause == PPN_CAUSE_SSH_KEY_REFUSED) {
             int code = cli_sftp_install(cli, location, repo->yes, cli_text(body, "host_key"));
@@ -284,7 +282,7 @@ json_t *cli_repository_scheduled(struct cli *cli)
     const json_t *schedule = json_object_get(answer, "schedule");
     const json_t *obstacle =
         ppn_json_item(json_object_get(schedule, "obstacles"), "place", cli_text(schedule, "place"));
-    if (strcmp(cli_text(obstacle, "reason"), "unknown") == 0)
+    if (ppn_json_is(obstacle, "reason", "unknown"))
         return repos;
 
     (void)json_array_append(repos, json_object_get(schedule, "place"));
@@ -321,7 +319,7 @@ static bool is_unreachable(struct cli *cli, const char *location)
  * repository, so that its error explains why. */
 static bool scheduled_repository(struct cli *cli, char location[static RESTIC_LOCATION_MAX + 1])
 {
-    json_t *repos = cli_repository_scheduled(cli);
+    json_auto_t *repos = cli_repository_scheduled(cli);
     size_t count = json_array_size(repos), i = 0;
     while (count > 1 && i < count &&
            is_unreachable(cli, json_string_value(json_array_get(repos, i))))
@@ -329,7 +327,6 @@ static bool scheduled_repository(struct cli *cli, char location[static RESTIC_LO
     if (count > 0)
         (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1,
                             json_string_value(json_array_get(repos, i < count ? i : 0)));
-    json_decref(repos);
     return count > 0;
 }
 
@@ -416,7 +413,7 @@ int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
 {
     struct restic_location parsed = {0};
     int code = CLI_OK;
-    json_t *answer = cli_call(cli, API_GET, REPOSITORIES, NULL, NULL, &code);
+    json_auto_t *answer = cli_call(cli, API_GET, REPOSITORIES, NULL, NULL, &code);
     if (answer == NULL)
         return code;
     code = choose_location(cli, repo, answer, &parsed);
@@ -436,6 +433,5 @@ int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
     if (code == CLI_OK)
         (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1, parsed.text);
     cli_backup_key_erase(cli);
-    json_decref(answer);
     return code;
 }

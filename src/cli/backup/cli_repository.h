@@ -3,8 +3,8 @@
 
 /* Registers a backup repository with the pool, for the commands that name one. */
 
-#include "backup/restic/restic_repository.h"
 #include "cli/common/cli.h"
+#include "services/backup/restic/restic_repository.h"
 
 struct cli_repository {
     /* As typed. NULL means the only repository or, with `create`, the schedule's repository. */
@@ -31,8 +31,7 @@ struct cli_repository {
      "before its backups were deleted",                                                            \
      .text = &(repo)->as_of}
 #define CLI_PHRASE_OPTION(repo)                                                                    \
-    {"--recovery-phrase",                                                                          \
-     "open the backups with the recovery phrase of the pool that made them (older name: --paper)", \
+    {"--recovery-phrase", "open the backups with the recovery phrase of the pool that made them",  \
      .alias = "paper", .flag = &(repo)->phrase}
 #define CLI_PASSWORD_OPTION(repo)                                                                  \
     {"--password-file FILE",                                                                       \

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "backup/core/backup_plan.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_task.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
+#include "services/backup/core/backup_plan.h"
 
 #define TARGET "/v1/backup-schedule"
 
@@ -75,24 +75,20 @@ static void print_setting(const struct cli *cli, const json_t *schedule)
     print_disks(cli, schedule);
     cli_fact(cli, "keeps", CLI_PLAIN, "%s", cli_text(schedule, "keep"));
     print_waiting(cli, schedule);
-    cli_fact(cli, "proofs", CLI_PLAIN, "%s%s", strcmp(test_every, "never") != 0 ? "every " : "",
-             test_every);
+    cli_fact(cli, "tests", CLI_PLAIN, "%s%s",
+             strcmp(test_every, "never") != 0 ? "a restore test every " : "", test_every);
     if (runner[0] != '\0')
         cli_fact(cli, "runs on", CLI_PLAIN, "%s", runner);
     else
         cli_fact(cli, "runs on", CLI_RED,
                  "nothing: no machine that can open the destination is on");
     print_obstacles(cli, schedule);
-    if (cli_flag(schedule, "runner_outdated"))
-        cli_fact(cli, "problem", CLI_RED,
-                 "%s runs PPN 0.3, which deletes backups before they are 48 hours old: upgrade it",
-                 runner);
     if (cli_text(schedule, "retention_note")[0] != '\0')
         cli_fact(cli, "problem", CLI_RED, "old backups cannot be removed: %s",
                  cli_text(schedule, "retention_note"));
 }
 
-/* How much of the backup the last restore test verified, or "" if an older machine ran it. */
+/* How much of the backup the last restore test verified, or "" if its record does not say. */
 static void coverage_text(const json_t *vm, char text[static CLI_CELL_MAX])
 {
     char verified[CLI_TEXT_MAX], total[CLI_TEXT_MAX];
@@ -122,12 +118,12 @@ static void add_row(struct cli_table *table, const json_t *vm, bool second)
     if (restore_test_note[0] != '\0')
         cli_cell(table, CLI_RED, "failed%s%s", tested_ms != 0 ? "; last passed " : "",
                  tested_ms != 0 ? when : "");
-    else if (tested_ms != 0 && strcmp(cli_text(vm, "proof_sign"), "app") == 0)
+    else if (tested_ms != 0 && ppn_json_is(vm, "proof_sign", "app"))
         cli_cell(table, CLI_GREEN, "passed %s: the app answers%s", when, coverage);
     else if (tested_ms != 0)
         cli_cell(table, CLI_GREEN, "passed %s, up in %lld s%s%s", when,
                  (long long)cli_number(vm, "proof_boot_s", 0),
-                 strcmp(cli_text(vm, "proof_sign"), "disk") == 0 ? " (based on disk activity)" : "",
+                 ppn_json_is(vm, "proof_sign", "disk") ? " (based on disk activity)" : "",
                  coverage);
     else
         cli_cell(table, CLI_PLAIN, "not tested");
@@ -173,13 +169,12 @@ static void print_retention(const json_t *vm)
 
 static bool is_wanted(const json_t *vm, const char *name)
 {
-    return name == NULL || strcmp(cli_text(vm, "name"), name) == 0 ||
-           strcmp(cli_text(vm, "id"), name) == 0;
+    return name == NULL || ppn_json_is(vm, "name", name) || ppn_json_is(vm, "id", name);
 }
 
 static void print_all(const struct cli *cli, const json_t *answer, const char *vm)
 {
-    static const char *const heads[] = {"VM", "LAST BACKUP", "PROOF", "SECOND PLACE"};
+    static const char *const heads[] = {"VM", "LAST BACKUP", "RESTORE TEST", "SECOND DESTINATION"};
     bool second = cli_text(json_object_get(answer, "schedule"), "second_place")[0] != '\0';
     const json_t *vms = json_object_get(answer, "vms");
     struct cli_table table;
@@ -239,9 +234,9 @@ const char *cli_schedule_effect_of_forgetting(struct cli *cli, const char *locat
 {
     json_auto_t *answer = cli_fetch(cli, TARGET);
     const json_t *schedule = json_object_get(answer, "schedule");
-    bool stops = strcmp(cli_text(schedule, "second_place"), location) == 0 ||
-                 (strcmp(cli_text(schedule, "place"), location) == 0 &&
-                  cli_text(schedule, "other_place")[0] == '\0');
+    bool stops =
+        ppn_json_is(schedule, "second_place", location) ||
+        (ppn_json_is(schedule, "place", location) && cli_text(schedule, "other_place")[0] == '\0');
     return stops ? " The schedule uses it, so those backups will stop." : "";
 }
 

@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/restic/restic_error.h"
 #include "cli/admin/cli_backup_key.h"
 #include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
+#include "services/backup/restic/restic_error.h"
 
 enum { SCAN_S = 40, PORT_TEXT = sizeof("65535"), NAME_TEXT = PPN_DOMAIN_MAX + 16 };
 

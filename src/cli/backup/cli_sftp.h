@@ -4,8 +4,8 @@
 /* Gets the client key and the host key for an SFTP repository, with OpenSSH's own programs. Both
  * functions print any error, and return an exit code. */
 
-#include "backup/restic/restic_repository.h"
 #include "cli/common/cli.h"
+#include "services/backup/restic/restic_repository.h"
 
 /* Adds "ssh_key" and "host_key" to `body`. The client key is created unless it exists
  * (cli_backup_key.h). The user confirms the server's host key unless it is in their known_hosts. */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "cli/backup/cli_verify.h"
 
-#include "base/json.h"
 #include "cli/backup/backup_match.h"
 #include "cli/backup/cli_protection.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_advice.h"
-#include "input/size.h"
+#include "lib/base/json.h"
+#include "lib/input/size.h"
 
 #define DESTINATIONS "/v1/backup-places"
 
@@ -14,7 +14,7 @@ enum { TARGET_TEXT = 128, LIMIT_MIN = 1024 * 1024 };
 
 static bool is_chosen(const json_t *destination, const char *only)
 {
-    return only[0] == '\0' || strcmp(only, cli_text(destination, "location")) == 0;
+    return only[0] == '\0' || ppn_json_is(destination, "location", only);
 }
 
 static int refuse(struct cli *cli, enum ppn_error error, const char *text)
@@ -109,7 +109,7 @@ void cli_verify_print(const struct cli *cli, const json_t *destinations, const c
             continue;
 
         (void)putchar('\n');
-        cli_fact(cli, "place", CLI_PLAIN, "%s", cli_text(destination, "location"));
+        cli_fact(cli, "location", CLI_PLAIN, "%s", cli_text(destination, "location"));
         cli_protection_print(cli, json_object_get(destination, "protection"));
         print_verification(cli, json_object_get(destination, "verification"));
         print_loss(cli, destination);
@@ -266,7 +266,7 @@ static bool was_restored(const json_t *destinations, const char *id)
         const json_t *backups = json_object_get(json_array_get(destinations, i), "backups");
         for (size_t k = 0; k < json_array_size(backups); k++) {
             const json_t *backup = json_array_get(backups, k);
-            if (strcmp(cli_text(backup, "vm"), id) == 0 && !backup_match_is_inherited(backup))
+            if (ppn_json_is(backup, "vm", id) && !backup_match_is_inherited(backup))
                 return false;
         }
     }
@@ -318,8 +318,7 @@ static int find_pending_deletion(struct cli *cli, const json_t *destinations, co
         const json_t *deletions = json_object_get(json_array_get(destinations, i), "deletions");
         for (size_t k = 0; k < json_array_size(deletions); k++) {
             const json_t *deletion = json_array_get(deletions, k);
-            if (strcmp(cli_text(deletion, "name"), vm) == 0 ||
-                strcmp(cli_text(deletion, "vm"), vm) == 0)
+            if (ppn_json_is(deletion, "name", vm) || ppn_json_is(deletion, "vm", vm))
                 (void)ppn_json_put(owners, cli_text(deletion, "vm"), json_false());
         }
         if (json_array_size(deletions) > 0)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: ISC
-#include <string.h>
 
 #include "cli/backup/cli_repository.h"
 #include "cli/backup/cli_schedule.h"
@@ -15,8 +14,8 @@ static int check_vm(struct cli *cli, const char *text)
     const json_t *vms = json_object_get(answer, "vms");
     bool found = false;
     for (size_t i = 0; i < json_array_size(vms); i++)
-        found = found || strcmp(cli_text(json_array_get(vms, i), "name"), text) == 0 ||
-                strcmp(cli_text(json_array_get(vms, i), "id"), text) == 0;
+        found = found || ppn_json_is(json_array_get(vms, i), "name", text) ||
+                ppn_json_is(json_array_get(vms, i), "id", text);
     json_decref(answer);
     if (code != CLI_OK || found)
         return code;

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "cli/admin/cli_backup_key.h"
 #include "cli/backup/backup_match.h"
 #include "cli/backup/cli_expire.h"
@@ -12,20 +11,13 @@
 #include "cli/backup/cli_verify.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
+#include "lib/base/json.h"
 
 /* The disks that the schedule rotates. An absent one is not an error while another is attached. */
 struct rotation {
     json_t *repos;
     size_t away;
 };
-
-static bool is_in_rotation(const struct rotation *rotation, const json_t *location)
-{
-    for (size_t i = 0; i < json_array_size(rotation->repos); i++)
-        if (json_equal(json_array_get(rotation->repos, i), location))
-            return true;
-    return false;
-}
 
 /* Appends the backups of one repository to `all`. */
 static int gather(struct cli *cli, const json_t *repo, struct rotation *rotation, json_t *all)
@@ -34,7 +26,7 @@ static int gather(struct cli *cli, const json_t *repo, struct rotation *rotation
     char *text = NULL, line[sizeof(failure.failure.text)];
     if (cli_repository_list(cli, cli_text(repo, "location"), &text, &failure) != PPN_OK) {
         if (failure.failure.code != PPN_ERROR_UNREACHABLE ||
-            !is_in_rotation(rotation, json_object_get(repo, "location")) ||
+            !ppn_json_has(rotation->repos, cli_text(repo, "location")) ||
             ++rotation->away == json_array_size(rotation->repos))
             return cli_failed(cli, &failure);
         (void)ppn_text_copy(line, sizeof(line), failure.failure.text);
@@ -92,13 +84,13 @@ static void describe_owner(const json_t *backup, char *text, size_t capacity)
         (void)snprintf(text, capacity, " (of another pool)");
     else if (now[0] == '\0')
         (void)snprintf(text, capacity, " (removed VM %.36s)", cli_text(backup, "vm"));
-    else if (strcmp(now, cli_text(backup, "name")) != 0)
+    else if (!ppn_json_is(backup, "name", now))
         (void)snprintf(text, capacity, " (then named %.63s)", cli_text(backup, "name"));
 }
 
 static void print_backups(const struct cli *cli, const json_t *all)
 {
-    static const char *const heads[] = {"VM", "TIME", ">AGE", ">DATA", "ID", "PLACE"};
+    static const char *const heads[] = {"VM", "TIME", ">AGE", ">DATA", "ID", "DESTINATION"};
     struct cli_table table;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = 0; i < json_array_size(all); i++) {
@@ -310,7 +302,7 @@ static const struct cli_option options[] = {
      .flag = &expiry.repairs},
     {"--recovery-sheet",
      "print the recovery sheet, which has the password you need to restore if the whole pool is "
-     "lost (older name: --page)",
+     "lost",
      .alias = "page", .flag = &pages},
     {"--forget DESTINATION", "remove this destination from the pool without deleting its backups",
      .text = &forgotten},

@@ -17,11 +17,11 @@
 #include "cli/common/cli_request.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_ssh.h"
-#include "input/file_name.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "os/os_time_text.h"
+#include "lib/input/file_name.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_time_text.h"
 
 enum { TEXT_MAX = PATH_MAX * INPUT_FILE_NAME_GROWTH, PERMISSIONS = 0777, BLOCK = 4096 };
 enum { SEARCH_MAX = 80 }; /* in bytes, the limit for each parameter of the API */
@@ -455,7 +455,7 @@ static int copy(struct source *source, const char *from, const json_t *listed, c
 {
     char path[PATH_MAX], typed[PATH_MAX] = "";
     struct stat about;
-    bool folder = strcmp(cli_text(listed, "type"), "folder") == 0;
+    bool folder = ppn_json_is(listed, "type", "folder");
     (void)input_file_name_unescape(strchr(from, ':') + 1, typed, sizeof(typed));
     const char *found = cli_text(listed, "name");
     for (char *at = typed; strchr(found, '\\') == NULL && (at = strchr(at, '\\')) != NULL;)

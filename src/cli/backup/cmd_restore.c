@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "cli/backup/backup_match.h"
 #include "cli/backup/cli_files.h"
 #include "cli/backup/cli_pool_restore.h"
@@ -11,6 +10,7 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/clone_link.h"
+#include "lib/base/json.h"
 
 #define AT_RULE                                                                                    \
     "--at takes 2026-01-31, \"2026-01-31 14:00\", or the ID of a backup; see ppn backups"
@@ -41,7 +41,7 @@ static const json_t *vm_with(const struct restore *restore, const char *key, con
 {
     for (size_t i = 0; i < json_array_size(restore->vms); i++) {
         const json_t *vm = json_array_get(restore->vms, i);
-        if (strcmp(cli_text(vm, key), value) == 0 &&
+        if (ppn_json_is(vm, key, value) &&
             (strcmp(key, "name") != 0 || !cli_flag(vm, "by_id_only")))
             return vm;
     }
@@ -84,7 +84,7 @@ static int choose(const struct restore *restore, const char *text, const json_t 
     if (owner == NULL && vm != NULL)
         (void)fprintf(stderr, "This is a backup of an earlier VM named %s, which was removed.\n",
                       text);
-    else if (owner != NULL && strcmp(cli_text(owner, "name"), cli_text(*backup, "name")) != 0)
+    else if (owner != NULL && !ppn_json_is(owner, "name", cli_text(*backup, "name")))
         (void)fprintf(stderr, "%s has been renamed to %s since this backup.\n",
                       cli_text(*backup, "name"), cli_text(owner, "name"));
     return CLI_OK;
@@ -146,7 +146,7 @@ static int restore_one(const struct restore *restore, const json_t *backup, cons
     cli_when_text(time_of(backup), when);
     (void)fprintf(stderr, "Restoring %s as it was %s (backup %.8s).\n", cli_text(backup, "name"),
                   when, cli_text(backup, "id"));
-    if (strcmp(name, cli_text(backup, "name")) != 0)
+    if (!ppn_json_is(backup, "name", name))
         (void)json_object_update_missing_new(body, json_pack("{ss}", "name", name));
     if (retired)
         (void)json_object_set_new(body, "stopped", json_true());
@@ -201,8 +201,7 @@ static int carry_out(const struct restore *restore, const json_t *plan)
     for (size_t i = 0; i < json_array_size(items); i++) {
         const json_t *item = json_array_get(items, i);
         const json_t *backup = ppn_json_item(restore->backups, "id", cli_text(item, "backup"));
-        if (strcmp(cli_text(item, "kind"), "vm") != 0 ||
-            strcmp(cli_text(item, "state"), "ready") != 0)
+        if (!ppn_json_is(item, "kind", "vm") || !ppn_json_is(item, "state", "ready"))
             continue;
 
         int one = backup == NULL ? none_found(restore, cli_text(item, "name"))
@@ -255,7 +254,7 @@ static json_t *fetch_lists(struct restore *restore, int *code)
  * renamed later. */
 static const char *name_for(const struct restore *restore, const char *text, const json_t *backup)
 {
-    bool is_free_name = strcmp(text, cli_text(backup, "vm")) != 0 &&
+    bool is_free_name = !ppn_json_is(backup, "vm", text) &&
                         strcmp(text, backup_match_owner(backup)) != 0 &&
                         vm_with(restore, "name", text) == NULL;
 

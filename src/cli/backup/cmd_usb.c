@@ -48,7 +48,8 @@ static const json_t *usable_volume(const json_t *disk)
 
 static void print_disks(const struct cli *cli, const json_t *disks)
 {
-    static const char *const heads[] = {"ID", "MACHINE", "MODEL", ">SIZE", "CONTENT", "PLACE"};
+    static const char *const heads[] = {"ID",    "MACHINE", "MODEL",
+                                        ">SIZE", "CONTENT", "DESTINATION"};
     char size[CLI_TEXT_MAX], content[CONTENT_TEXT];
     struct cli_table table;
     const json_t *disk;
@@ -124,7 +125,7 @@ static int format_by_id(struct cli *cli, const json_t *disks, const char *id, bo
     size_t i;
     json_array_foreach(disks, i, disk)
     {
-        if (strcmp(cli_text(disk, "id"), id) != 0)
+        if (!ppn_json_is(disk, "id", id))
             continue;
         if (found != NULL)
             return cli_usage(cli, "two machines have a disk with this ID: unplug the other one");

@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 #include "api/api_client.h"
-#include "base/error.h"
-#include "base/facts.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
 #include "cli/common/cli_command.h"
 
 /* Exit codes; documented in ppn(1), and never renumbered. */
@@ -86,10 +86,6 @@ json_t *cli_fetch_list(struct cli *cli, const char *target);
 bool cli_vm_meant(const json_t *vm, const char *typed);
 /* That VM as this machine lists it now; the caller releases it. NULL: it is not listed. */
 json_t *cli_vm_listed(struct cli *cli, const char *typed);
-/* Whether the node with this id, or the one that has this VM, announces the feature
- * (base/features.h). */
-bool cli_node_has(struct cli *cli, const char *id, ppn_feature_set feature);
-bool cli_host_has(struct cli *cli, const json_t *vm, ppn_feature_set feature);
 
 /* A new UUID version 7 (RFC 9562, 5.7). */
 void cli_new_request_id(struct ppn_request_id *id);

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <wchar.h>
 
-#include "base/advice_json.h"
-#include "base/name.h"
 #include "cli/common/cli_print.h"
-#include "host/os_release.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/name.h"
+#include "lib/host/os_release.h"
 
 enum { KEY_MAX = 64 };
 
@@ -34,7 +34,7 @@ static bool runs_os(const struct cli *cli, const char *machine)
     json_auto_t *nodes = machine[0] != '\0' ? fetch_nodes(cli) : NULL;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (strcmp(cli_text(node, "name"), machine) == 0 && !cli_flag(node, "self"))
+        if (ppn_json_is(node, "name", machine) && !cli_flag(node, "self"))
             return json_object_get(node, "os") != NULL;
     }
     return host_runs_os();

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Prints a message with its suggested next step (base/step.h). PPN OS shows the output of ppn on
+/* Prints a message with its suggested next step (lib/base/step.h). PPN OS shows the output of ppn on
  * its screen, where nobody has a shell, so there a description of the step replaces its command. If
  * the step is to be taken on another member that runs PPN OS, the description is appended to the
  * message. */
 
-#include "base/step.h"
 #include "cli/common/cli.h"
+#include "lib/base/step.h"
 
 enum { CLI_ADVISED_MAX = 2048 };
 

@@ -4,7 +4,6 @@
 /* Computes the speed of a transfer, and its progress line. Pure: the caller passes the time, from a
  * monotonic clock, and the width of the terminal. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,12 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/features.h"
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
-#include "input/name.h"
+#include "lib/input/name.h"
 
 int cli_admin_failed(struct cli *cli, enum ppn_error error, const struct ppn_failure *failure)
 {
@@ -80,29 +79,6 @@ json_t *cli_vm_listed(struct cli *cli, const char *typed)
     json_incref(found);
     json_decref(vms);
     return found;
-}
-
-bool cli_node_has(struct cli *cli, const char *id, ppn_feature_set feature)
-{
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes"),
-           *name = json_string(ppn_feature_name(feature));
-    bool has = false;
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i),
-                     *features = json_object_get(node, "features");
-        if (strcmp(cli_text(node, "id"), id) != 0)
-            continue;
-        for (size_t k = 0; k < json_array_size(features); k++)
-            has = has || json_equal(json_array_get(features, k), name);
-    }
-    json_decref(name);
-    json_decref(nodes);
-    return has;
-}
-
-bool cli_host_has(struct cli *cli, const json_t *vm, ppn_feature_set feature)
-{
-    return cli_node_has(cli, cli_text(vm, "node_id"), feature);
 }
 
 bool cli_target(char *target, size_t capacity, const char *folder, const char *name,

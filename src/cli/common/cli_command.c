@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: ISC
 #include "cli/common/cli_command.h"
 
+#include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
-#include "os/os_options.h"
-#include "os/os_path.h"
-#include "os/os_space.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_path.h"
+#include "lib/os/os_space.h"
 
 /* For a long option, getopt returns FIRST_ROW plus the index of its row. */
 enum { FIRST_ROW = 256, WORD_MAX = 1024 };
@@ -215,11 +215,9 @@ bool cli_read_options(struct cli *cli, const struct cli_command *command, int ar
         if (object != NULL && *object == NULL)
             *object = json_object();
     }
-    char program[WORD_MAX];
-    (void)snprintf(program, sizeof(program), "ppn %s", command->name);
     opterr = options_are_plain(argc, argv);
     optind = 0; /* makes getopt start again */
-    for (int found; (found = os_getopt(program, argc, argv, letters, names, NULL)) != -1;) {
+    for (int found; (found = getopt_long(argc, argv, letters, names, NULL)) != -1;) {
         int code = take(cli, &rows, found);
         if (code != CLI_OK || cli->help) {
             cli->exit = code;

@@ -6,7 +6,6 @@
 
 #include <jansson.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CLI_OPTIONS_MAX = 96, CLI_OPTION_NAME = 32, CLI_MANY = INT_MAX };
@@ -25,7 +24,7 @@ struct cli_option {
      * an argument or a subcommand: "rm NAME". */
     const char *usage;
     const char *help;     /* if NULL, the option is accepted but not shown */
-    const char *alias;    /* another long name, such as an older one; it is not listed */
+    const char *alias;    /* a name on recovery sheets or of a setting; it is not listed */
     const char *complete; /* choices for the value, or after the subcommand; see cli_complete.h */
 
     bool *flag;        /* is set to true */
@@ -100,7 +99,7 @@ const struct cli_row *cli_find_row(const struct cli_rows *rows, const char *word
 /* Reads the options and sets cli->args; argv[0] is the command's name. Returns false after an error
  * or --help, and cli->exit is then the exit code. */
 bool cli_read_options(struct cli *cli, const struct cli_command *command, int argc, char **argv);
-/* Makes os_time_text.h print and parse times in the pool's zone (zone/zone.h), unless the user has
+/* Makes os_time_text.h print and parse times in the pool's zone (services/zone/zone.h), unless the user has
  * set TZ. cli_execute calls it; a command that keeps running calls it again. */
 void cli_follow_zone(const struct cli *cli);
 /* Reads the options, counts the arguments and runs the command. Destinations are static, so a

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "cli/common/cli_only_copies.h"
 
-#include "base/json.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/json.h"
 
 json_t *cli_only_copies_fetch(struct cli *cli, const char *who)
 {

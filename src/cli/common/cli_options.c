@@ -5,12 +5,12 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/assert.h"
-#include "base/id.h"
+#include "lib/base/assert.h"
+#include "lib/base/id.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "input/size.h"
+#include "lib/input/size.h"
 
 enum { USAGE_TEXT_MAX = 1024 };
 

@@ -3,13 +3,13 @@
 
 /* How things look to people: tables, human sizes and ages, colours, progress. */
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "cli/common/cli.h"
 #include "cli/common/cli_bar.h"
+#include "lib/base/json.h"
 
 enum cli_colour { CLI_PLAIN, CLI_BOLD, CLI_DIM, CLI_GREEN, CLI_YELLOW, CLI_RED, CLI_CYAN };
 
@@ -62,6 +62,8 @@ void cli_clean(char *text);
 const char *cli_text(const json_t *object, const char *key);
 int64_t cli_number(const json_t *object, const char *key, int64_t fallback);
 bool cli_flag(const json_t *object, const char *key);
+/* Whether the "phase_code" of a node's status is `code`. */
+bool cli_in_phase(const json_t *status, const char *code);
 
 int64_t cli_now_ms(void);
 

@@ -5,9 +5,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_print.h"
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 
 enum {
     REDRAW_MS = 100,

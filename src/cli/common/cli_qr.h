@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* Prints the text as a QR code, with two rows of modules per line. Returns false without printing

@@ -5,7 +5,6 @@
 #include <time.h>
 
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 
 enum { HOME_TRIES = 10, HOME_PAUSE_S = 1 };
@@ -33,7 +32,6 @@ enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, 
 {
     for (int tries = 1;; tries++) {
         enum ppn_error error = api_client_do(cli_api(cli), call, text, failure);
-        cli_older_failure(&failure->failure);
         if (tries == HOME_TRIES || failure->failure.advice.cause != PPN_CAUSE_NOT_HOME_YET)
             return error;
         (void)nanosleep(&(struct timespec){.tv_sec = HOME_PAUSE_S}, NULL);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "cli/common/cli_print.h"
 
 const char *cli_colour(const struct cli *cli, enum cli_colour colour)

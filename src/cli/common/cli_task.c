@@ -8,12 +8,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
-#include "base/name.h"
-#include "base/task_id.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/task_id.h"
 
 enum {
     TARGET_MAX = 512,
@@ -101,22 +100,13 @@ static void print_clean(FILE *out, const char *text)
     free(copy);
 }
 
-static bool has_note(const json_t *task, const json_t *note)
-{
-    const json_t *notes = json_object_get(task, "notes");
-    for (size_t i = 0; i < json_array_size(notes); i++) {
-        if (json_equal(json_array_get(notes, i), note))
-            return true;
-    }
-    return false;
-}
-
 static void show(struct following *following, const json_t *task)
 {
     const json_t *notes = json_object_get(task, "notes");
     for (size_t i = 0; i < json_array_size(notes) && !following->cli->json; i++) {
         const json_t *note = json_array_get(notes, i);
-        if (!json_is_string(note) || has_note(following->task, note))
+        if (!json_is_string(note) ||
+            ppn_json_has(json_object_get(following->task, "notes"), json_string_value(note)))
             continue;
         cli_progress_clear(&following->progress);
         char text[CLI_ADVISED_MAX];
@@ -137,11 +127,10 @@ static void show(struct following *following, const json_t *task)
         cli_progress_show(&following->progress, -1, "%s", cli_text(task, "text"));
 }
 
-static bool on_line(void *context, json_t *line, struct ppn_slice text)
+static bool on_line(void *context, json_t *line, struct ppn_slice)
 {
     struct following *following = context;
     const json_t *task = json_object_get(line, "task");
-    (void)text;
     if (json_is_object(task)) {
         following->cut = false;
         show(following, task);
@@ -205,7 +194,7 @@ static int print_end(struct cli *cli, const struct cli_task *options, json_t *ta
     const json_t *error = json_object_get(task, "error");
     const char *message = cli_text(json_object_get(task, "result"), "message");
     struct api_client_failure failure = {0};
-    if (options->cancels && strcmp(cli_text(task, "state"), "cancelled") == 0) {
+    if (options->cancels && ppn_json_is(task, "state", "cancelled")) {
         message = cli_text(error, "message");
         error = NULL;
     } else if (options->cancels && error == NULL) {

@@ -3,7 +3,6 @@
 
 /* The shared code of all commands that start a task on a node and follow it. */
 
-#include "base/id.h"
 #include "cli/common/cli.h"
 
 /* How a command follows its task. Initialize it with zeros. */

@@ -4,8 +4,8 @@
 #include <time.h>
 
 #include "cli/common/cli_print.h"
-#include "input/file_name.h"
-#include "input/text.h"
+#include "lib/input/file_name.h"
+#include "lib/input/text.h"
 
 void cli_size_text(uint64_t bytes, char text[static CLI_TEXT_MAX])
 {
@@ -70,6 +70,11 @@ int64_t cli_number(const json_t *object, const char *key, int64_t fallback)
 bool cli_flag(const json_t *object, const char *key)
 {
     return json_is_true(json_object_get(object, key));
+}
+
+bool cli_in_phase(const json_t *status, const char *code)
+{
+    return strcmp(cli_text(status, "phase_code"), code) == 0;
 }
 
 int64_t cli_now_ms(void)

@@ -6,10 +6,10 @@
 #include <sodium.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/number.h"
-#include "os/os_space.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/number.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_space.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { BLOCK = 4096, SPACE_CHECK_STEP = 16 * 1024 * 1024, READ_BYTES = 256 * 1024 };
 

@@ -8,7 +8,7 @@
 
 enum { CLI_DIGEST_HEX_MAX = 128 };
 
-/* How many bytes may still be written to the file's disk, above the reserve of base/disk.h. */
+/* How many bytes may still be written to the file's disk, above the reserve of lib/model/disk.h. */
 uint64_t cli_file_free_space(int fd);
 
 /* Writes `bytes`, but skips blocks of zeros. The file must therefore already read as zeros in that

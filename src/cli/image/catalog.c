@@ -3,15 +3,14 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/json.h"
-#include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/published.h"
-#include "input/text.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/base/json.h"
+#include "lib/base/name.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 
 static bool are_names(const json_t *list)
 {
@@ -98,7 +97,11 @@ enum ppn_error cli_catalog_read(json_t *catalog, struct ppn_slice file, struct p
     if (text == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     struct ppn_writer writer = ppn_writer(text, capacity);
-    input_text(file, &writer);
+    struct ppn_failure cause;
+    if (input_text(file, &writer, &cause) != PPN_OK) {
+        free(text);
+        return ppn_fail(failure, cause.code, "it %s", cause.text);
+    }
     bool empty = input_trim(ppn_written(&writer)).size == 0;
     json_t *root = json_loadb(text, writer.size, JSON_REJECT_DUPLICATES, &why);
     free(text);

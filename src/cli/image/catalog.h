@@ -20,7 +20,7 @@
 
 #include <jansson.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { CLI_CATALOG_FILE_MAX = 1024 * 1024 };
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/disk_text.h"

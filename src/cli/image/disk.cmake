@@ -1,4 +1,3 @@
-add_subdirectory(${PROJECT_SOURCE_DIR}/src/unpack ${PROJECT_BINARY_DIR}/src/unpack)
 add_dependencies(ppn ppn-unpack ppn-confine)
 target_link_libraries(ppn_cli PUBLIC ppn_image_core ppn_scratch_file PkgConfig::OPENSSL)
 file(RELATIVE_PATH helpers ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)

@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "cli/image/disk_companion.h"
-#include "image/image_format.h"
+#include "lib/image/image_format.h"
 
 void disk_list_add(struct disk_list *list, const char *name)
 {

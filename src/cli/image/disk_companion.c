@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/image/disk_text.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 #define VMWARE     "add the .vmdk of the VM's folder"
 #define VIRTUALBOX "add the .vdi or .vmdk of the VM's folder"

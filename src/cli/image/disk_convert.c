@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/image/big_file.h"
-#include "image/image_format.h"
+#include "lib/image/image_format.h"
 
 enum {
     LINE_MAX_BYTES = 512,

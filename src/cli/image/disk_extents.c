@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
+
+#include "lib/input/text.h"
 
 static int open_beside(const struct disk_work *work, const char *name, struct disk_file *found)
 {
@@ -89,7 +90,14 @@ static bool add_extent(struct disk_work *work, const struct disk_extent *extent,
 {
     struct stat about;
     struct disk_file file = {0};
+    struct ppn_slice name = input_string(extent->name);
     file.fd = open_beside(work, extent->name, &file);
+    if (file.fd < 0 && errno == ENOENT && input_utf8_size(name) < name.size)
+        return DISK_FAIL(
+            work,
+            "cannot find its extent %s, whose name is not UTF-8; name the descriptor's "
+            "code page in a line such as encoding=\"windows-1252\", or save it as UTF-8",
+            extent->name);
     if (file.fd < 0)
         return DISK_FAIL(work,
                          "cannot read its extent %s: %s; this VMDK only describes a disk, and its "

@@ -9,8 +9,8 @@
 #include "cli/image/disk_choose.h"
 #include "cli/image/disk_companion.h"
 #include "cli/image/disk_snapshots.h"
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
 
 struct search {
     struct disk_work *work;

@@ -9,11 +9,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/text.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/text.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/unpack/scratch_file.h"
 
 enum {
     MEMORY_MIB = 2048,

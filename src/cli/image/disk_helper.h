@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs ppn-unpack or qemu-img on untrusted bytes: confined (unpack/confine.h), never as root, with
+/* Runs ppn-unpack or qemu-img on untrusted bytes: confined (lib/unpack/confine.h), never as root, with
  * limits on memory, CPU time and output, and with no descriptors but those named here. The helper
  * is killed when `ppn` ends. */
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "cli/image/disk_text.h"
-#include "image/image_format.h"
-#include "image/image_qcow2_encode.h"
-#include "input/text.h"
-#include "unpack/protocol.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_qcow2_encode.h"
+#include "lib/input/text.h"
+#include "lib/unpack/protocol.h"
 
 /* Offsets in the headers. VMDK and VDI are little-endian, and VHD is big-endian. */
 enum {

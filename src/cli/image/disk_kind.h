@@ -4,8 +4,8 @@
 /* Detects a file's format from its first and last bytes, never from its name. Pure. A failure's
  * text refers to the file as "it". */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 enum {
     DISK_HEAD_MAX = 64 * 1024,

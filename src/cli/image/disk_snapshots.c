@@ -3,7 +3,7 @@
 
 #include <fnmatch.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 #define VIRTUALBOX_FOLDER "Snapshots/"
 #define VIRTUALBOX_FILE   VIRTUALBOX_FOLDER "{*}.v[dmh]*"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "image/image_format.h"
-#include "input/text.h"
+#include "lib/image/image_format.h"
+#include "lib/input/text.h"
 
 #define BLANKS      " \t"
 #define SECTORS_MAX (IMAGE_VIRTUAL_MAX / IMAGE_SECTOR)
@@ -22,9 +22,7 @@ static const char *const compression_endings[] = {".gz",  ".gzip", ".xz",    ".z
 /* Reads the next line that is not blank, without the blanks around it. A long line is truncated. */
 static bool next_line(struct ppn_slice *text, char line[static DISK_LINE_MAX + 1])
 {
-    const uint8_t *at = text->data, *end = at + text->size;
-    if (text->size >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0)
-        at += 3;
+    const uint8_t *at = input_skip_mark(*text).data, *end = text->data + text->size;
     while (at < end && (isspace(*at) || *at == '\0'))
         at++;
     size_t size = 0;
@@ -49,12 +47,12 @@ static bool take(const char **at, const char *word)
     return true;
 }
 
-static bool take_sectors(const char **at, uint64_t *sectors)
+static bool take_number(const char **at, uint64_t *number)
 {
     char *end;
     if (!isdigit((unsigned char)**at))
         return false;
-    *sectors = strtoull(*at, &end, 10);
+    *number = strtoull(*at, &end, 10);
     *at = end + strspn(end, BLANKS);
     return true;
 }
@@ -63,32 +61,35 @@ struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_T
 {
     struct ppn_writer writer = ppn_writer(start, DISK_TEXT_START_MAX);
     size_t most = DISK_TEXT_START_MAX / INPUT_TEXT_GROWTH;
-    input_text(ppn_slice(head.data, head.size < most ? head.size : most), &writer);
+    /* The limit may cut a character, and the text before it is enough. */
+    (void)input_text(ppn_slice(head.data, head.size < most ? head.size : most), &writer, NULL);
     start[writer.size] = '\0';
     return input_string(start);
 }
 
-const char *disk_vmdk_encoding(struct ppn_slice text)
+/* Returns the number of the Windows code page with this name of VMware's, or 0. Other encodings
+ * do not count, so that an untrusted file cannot choose among all of iconv's converters. */
+static uint64_t code_page_named(const char *name)
 {
-    /* VMware writes the descriptor in the code page of the Windows that it runs on. */
-    static const char *const pages[][2] = {
-        {"windows-1250", "CP1250"}, {"windows-1251", "CP1251"}, {"windows-1253", "CP1253"},
-        {"windows-1254", "CP1254"}, {"windows-1255", "CP1255"}, {"windows-1256", "CP1256"},
-        {"windows-1257", "CP1257"}, {"windows-1258", "CP1258"}, {"windows-874", "CP874"},
-        {"windows-949", "CP949"},   {"Shift_JIS", "CP932"},     {"GBK", "GBK"},
-        {"windows-936", "GBK"},     {"Big5", "BIG5"},           {"windows-950", "BIG5"}};
+    uint64_t page = 0;
+    if (!take(&name, "windows-") || !take_number(&name, &page))
+        return take(&name, "Shift_JIS") ? 932
+               : take(&name, "GBK")     ? 936
+               : take(&name, "Big5")    ? 950
+                                        : 0;
+    bool asian = page == 874 || page == 932 || page == 936 || page == 949 || page == 950;
+    return asian || (page >= 1250 && page <= 1258) ? page : 0;
+}
+
+unsigned disk_vmdk_code_page(struct ppn_slice text)
+{
     char line[DISK_LINE_MAX + 1];
     while (next_line(&text, line)) {
         const char *at = line + (line[0] == '.');
-        if (!take(&at, "encoding") || !take(&at, "="))
-            continue;
-        (void)take(&at, "\"");
-        for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
-            if (take(&at, pages[i][0]))
-                return pages[i][1];
-        }
+        if (take(&at, "encoding") && take(&at, "="))
+            return (unsigned)code_page_named(at + (at[0] == '"'));
     }
-    return "CP1252";
+    return 0;
 }
 
 enum ppn_error disk_vmdk_check_standalone(struct ppn_slice text, struct ppn_failure *failure)
@@ -111,7 +112,7 @@ static enum ppn_error read_extent(const char *line, const char *at, struct disk_
                                   struct ppn_failure *failure)
 {
     *extent = (struct disk_extent){0};
-    bool good = take_sectors(&at, &extent->sectors) && extent->sectors > 0;
+    bool good = take_number(&at, &extent->sectors) && extent->sectors > 0;
     extent->sparse = take(&at, "SPARSE");
     good = good && (extent->sparse || take(&at, "FLAT") || take(&at, "VMFS")) && *at == '"';
     const char *name = at + good, *end = strchr(name, '"');
@@ -119,7 +120,7 @@ static enum ppn_error read_extent(const char *line, const char *at, struct disk_
     if (good) {
         memcpy(extent->name, name, (size_t)(end - name));
         at = end + 1 + strspn(end + 1, BLANKS);
-        good = *at == '\0' || (take_sectors(&at, &extent->offset) && *at == '\0');
+        good = *at == '\0' || (take_number(&at, &extent->offset) && *at == '\0');
     }
     if (!good || extent->sectors > SECTORS_MAX || extent->offset > SECTORS_MAX - extent->sectors)
         return ppn_fail(failure, PPN_ERROR_INVALID,

@@ -4,9 +4,9 @@
 /* Parses the texts that accompany disks: VMDK descriptors, OVA manifests and file names. Pure. A
  * failure's text refers to the file as "it". */
 
-#include "base/error.h"
-#include "base/name.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/name.h"
+#include "lib/base/slice.h"
 
 enum {
     DISK_TEXT_MAX = 1024 * 1024,
@@ -35,8 +35,9 @@ struct disk_extents {
 /* The start of a file as UTF-8, up to its first NUL. It is written into `start`. */
 struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_TEXT_START_MAX + 1]);
 
-/* Returns iconv's name for the encoding of a descriptor that is not UTF-8, from a fixed list. */
-const char *disk_vmdk_encoding(struct ppn_slice text);
+/* Returns the Windows code page that the descriptor names as its encoding, or 0 if it names none.
+ * VMware writes a descriptor in the code page of the Windows that it runs on. */
+unsigned disk_vmdk_code_page(struct ppn_slice text);
 
 /* Refuses the descriptor of a snapshot or of an encrypted disk. */
 enum ppn_error disk_vmdk_check_standalone(struct ppn_slice text,

@@ -8,12 +8,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/number.h"
 #include "cli/image/big_file.h"
 #include "cli/image/disk_extents.h"
 #include "cli/image/disk_stream.h"
-#include "image/image_format.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/number.h"
+#include "lib/image/image_format.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { STORE_ALL = UNPACK_FILES_MAX, STORE_NONE = STORE_ALL + 1, PAGE = 4096 };
 

@@ -3,20 +3,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <iconv.h>
 #include <linux/magic.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/number.h"
 #include "cli/image/big_file.h"
-#include "input/text.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/number.h"
+#include "lib/input/text.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
+#include "lib/unpack/scratch_file.h"
 
 void disk_report(struct disk_work *work, const char *format, ...)
 {
@@ -90,18 +89,24 @@ static bool is_utf8(struct ppn_slice text)
     return input_utf8_size(text) == text.size;
 }
 
-/* Returns false if the C library does not support the encoding, or the text is not valid in it. */
-static bool recode(struct ppn_slice text, struct ppn_writer *out)
+/* A byte order mark counts for more than the encoding that the descriptor names, because an editor
+ * does not update that line. If the descriptor's own file name is not UTF-8, the names of its
+ * extents were not converted either, and so must match byte for byte. */
+static bool decode_descriptor(struct disk_work *work, struct ppn_slice stored,
+                              struct ppn_writer *out)
 {
-    char *from = (char *)text.data, *to = (char *)out->data;
-    size_t capacity = out->capacity;
-    iconv_t recoder = iconv_open("UTF-8", disk_vmdk_encoding(text));
-    if ((intptr_t)recoder == -1)
-        return false;
-    bool good = iconv(recoder, &from, &text.size, &to, &capacity) != (size_t)-1;
-    (void)iconv_close(recoder);
-    out->size = good ? out->capacity - capacity : 0;
-    return good;
+    struct ppn_failure why;
+    char encoding[16];
+    unsigned page = disk_vmdk_code_page(stored);
+    bool has_mark = input_is_utf16(stored) || input_skip_mark(stored).size < stored.size;
+    bool copied_as_is = work->path != NULL && !is_utf8(input_string(work->path));
+    if (page == 0 || has_mark || copied_as_is)
+        return input_text(stored, out, &why) == PPN_OK ||
+               DISK_FAIL(work, "its descriptor %s", why.text);
+
+    (void)snprintf(encoding, sizeof(encoding), "CP%u", page);
+    return input_decode(encoding, stored, out, &why) == PPN_OK ||
+           DISK_FAIL(work, "its descriptor %s, with the line encoding=\"UTF-8\"", why.text);
 }
 
 bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
@@ -111,17 +116,16 @@ bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
     struct ppn_slice stored;
     if (!disk_read_text(work, file, &stored))
         return false;
-    void *bytes = malloc(GROWTH * stored.size + 1);
-    if (bytes != NULL) {
-        struct ppn_writer out = ppn_writer(bytes, GROWTH * stored.size + 1);
-        /* If the descriptor's own name is not UTF-8, its extents kept their old encoding too. */
-        bool copied_as_is = work->path != NULL && !is_utf8(input_string(work->path));
-        if (input_is_utf16(stored) || is_utf8(stored) || copied_as_is || !recode(stored, &out))
-            input_text(stored, &out);
-        *text = ppn_written(&out);
-    }
+    size_t capacity = GROWTH * stored.size + 1;
+    struct ppn_writer out = ppn_writer(malloc(capacity), capacity);
+    bool good =
+        out.data != NULL ? decode_descriptor(work, stored, &out) : DISK_FAIL(work, "out of memory");
     free((void *)stored.data);
-    return bytes != NULL || DISK_FAIL(work, "out of memory");
+    if (good)
+        *text = ppn_written(&out);
+    else
+        free(out.data);
+    return good;
 }
 
 bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t digits,

@@ -7,12 +7,12 @@
 
 #include <limits.h>
 
-#include "base/vm.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_text.h"
 #include "cli/image/ovf_vm.h"
-#include "unpack/protocol.h"
+#include "lib/model/vm.h"
+#include "lib/unpack/protocol.h"
 
 enum { DISK_MESSAGE_MAX = 8192 };
 
@@ -87,7 +87,7 @@ bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t di
                  char hex[static DISK_DIGEST_HEX_MAX + 1]);
 
 /* Creates a temporary file in TMPDIR or, if that is not set, in the default folder with the most
- * free space. For `ppn import`, it is a scratch file (unpack/scratch_file.h). */
+ * free space. For `ppn import`, it is a scratch file (lib/unpack/scratch_file.h). */
 int disk_temporary(struct disk_work *work);
 /* Reports how much temporary space unpacking needs. Returns false if that much is not available. */
 bool disk_announce_space(struct disk_work *work, uint64_t bytes);

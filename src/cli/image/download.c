@@ -9,9 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "base/number.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/big_file.h"
 #include "cli/image/disk_kind.h"
@@ -19,7 +16,10 @@
 #include "cli/image/download_cache.h"
 #include "cli/image/image_add.h"
 #include "cli/image/published.h"
-#include "unpack/scratch_file.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { VALIDATOR_MAX = 256, BLOCK_BYTES = 256 * 1024, PAGE_START_BYTES = 512, KEY_BYTES = 16 };
 
@@ -251,11 +251,9 @@ static size_t on_bytes(char *bytes, size_t one, size_t count, void *context)
     return size;
 }
 
-static int on_tick(void *context, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
-                   curl_off_t up)
+static int on_tick(void *context, curl_off_t, curl_off_t, curl_off_t, curl_off_t)
 {
     struct transfer *transfer = context;
-    (void)down_total, (void)down, (void)up_total, (void)up;
     cli_progress_tick(&transfer->progress);
     return 0;
 }

@@ -3,12 +3,12 @@
 
 /* Downloads a disk over HTTP or HTTPS into the cache (download_cache.h). An interrupted download
  * continues where it stopped, in the same call or a later one, unless the server's file changed.
- * The disk of an encrypted VM goes into a scratch file (unpack/scratch_file.h) instead, which a later
+ * The disk of an encrypted VM goes into a scratch file (lib/unpack/scratch_file.h) instead, which a later
  * call cannot continue. Such a download therefore waits much longer for its server. */
 
 #include "cli/common/cli.h"
 #include "cli/image/http.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum {
     CLI_DOWNLOAD_ATTEMPTS = 4, /* most consecutive attempts that receive no new bytes */

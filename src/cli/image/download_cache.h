@@ -5,7 +5,7 @@
  * root's is /var/cache/ppn. Each file is used under a lock, and may be deleted when no ppn runs. */
 
 #include "cli/common/cli.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum { CLI_CACHE_KEEP_DAYS = 7 };
 

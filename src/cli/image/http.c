@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/host.h"
-#include "base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "input/text.h"
-#include "os/os_time_text.h"
+#include "lib/base/host.h"
+#include "lib/base/name.h"
+#include "lib/input/text.h"
+#include "lib/os/os_time_text.h"
 #include "ppn_version.h"
 
 enum { TEXT_ATTEMPTS = 3 };

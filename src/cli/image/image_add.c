@@ -6,9 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/step.h"
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_older.h"
 #include "cli/image/disk_convert.h"
 #include "cli/image/disk_folder.h"
 #include "cli/image/disk_snapshots.h"
@@ -16,7 +14,8 @@
 #include "cli/image/download.h"
 #include "cli/image/image_stream.h"
 #include "cli/image/import_plan.h"
-#include "image/image_format.h"
+#include "lib/base/step.h"
+#include "lib/image/image_format.h"
 
 enum { QUICK_BYTES = 1024 * 1024 }; /* the node refuses a file this small without delay */
 
@@ -41,7 +40,6 @@ static int upload(struct cli *cli, struct disk_work *work, const struct disk_fil
                   const struct cli_image_request *request)
 {
     char target[CLI_IMAGE_TARGET_MAX], query[CLI_IMAGE_TARGET_MAX / 2] = "";
-    /* Send only the parameters that were given, because a node of 0.2.0 refuses the last two. */
     add_parameter(query, sizeof(query), "sha256", request->sha256);
     add_parameter(query, sizeof(query), "firmware", request->firmware);
     add_parameter(query, sizeof(query), "boot", request->unchecked ? "unchecked" : NULL);
@@ -51,7 +49,6 @@ static int upload(struct cli *cli, struct disk_work *work, const struct disk_fil
     struct ppn_failure why = {0};
     json_auto_t *ovf = import_plan_ovf_fields(&work->ovf);
     int code = cli_image_stream(cli, API_PUT, target, file->fd, file->size, ovf, &why);
-    cli_older_failure(&why);
     work->curable = why.code != PPN_ERROR_INVALID || why.advice.cause == PPN_CAUSE_CANNOT_BOOT;
     return code;
 }

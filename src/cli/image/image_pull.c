@@ -12,7 +12,7 @@
 #include "cli/image/image_add.h"
 #include "cli/image/published.h"
 #include "cli/image/pull.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 enum { RECEIPT_MAX = 2 * CLI_CHECKSUM_MAX };
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "cli/image/image_stream.h"
 
-#include <string.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/advice_json.h"
 
 enum { RESTART_WAIT_MS = 60000, RESTART_POLL_US = 500000 };
 
@@ -137,7 +136,7 @@ int cli_image_stream(struct cli *cli, enum api_method method, const char *target
         char text[CLI_TEXT_MAX];
         cli_size_text((uint64_t)cli_number(upload.image, "size_bytes", 0), text);
         (void)printf("%s is here, %s, %ssha256 %.16s...\n", cli_text(upload.image, "name"), text,
-                     strcmp(cli_text(upload.image, "firmware"), "uefi") == 0 ? "UEFI, " : "",
+                     ppn_json_is(upload.image, "firmware", "uefi") ? "UEFI, " : "",
                      cli_text(upload.image, "sha256"));
     }
     json_decref(upload.image);

@@ -4,8 +4,8 @@
 #include <curl/curl.h>
 #include <inttypes.h>
 
-#include "base/assert.h"
-#include "base/vm_fields.h"
+#include "lib/base/assert.h"
+#include "lib/model/vm_fields.h"
 #include "vm/core/vm.h"
 #include "vm/json/vm_import_defaults.h"
 

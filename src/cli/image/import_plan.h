@@ -9,8 +9,8 @@
 
 #include <jansson.h>
 
-#include "base/error.h"
 #include "cli/image/ovf_vm.h"
+#include "lib/base/error.h"
 
 enum import_boot { IMPORT_BOOT_UNKNOWN, IMPORT_BOOT_NONE, IMPORT_BOOT_BIOS, IMPORT_BOOT_UEFI };
 

@@ -7,10 +7,10 @@
 #include <stdarg.h>
 #include <strings.h>
 
-#include "base/number.h"
-#include "base/vm_group.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/import_plan.h"
+#include "lib/base/number.h"
+#include "lib/model/vm_group.h"
 
 enum { TEXT_MAX = UNPACK_NAME_MAX + 256, LABEL_MAX = 32, SIZE_TEXT = CLI_TEXT_MAX + 8 };
 

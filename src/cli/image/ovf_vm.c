@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 
-#include "base/mac.h"
-#include "base/name.h"
-#include "base/number.h"
-#include "input/file_name.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
+#include "lib/input/file_name.h"
+#include "lib/model/mac.h"
 
 enum { MIB = 1 << 20 };
 

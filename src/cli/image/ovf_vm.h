@@ -4,8 +4,8 @@
 /* What an OVF says about its VM, besides the files of its disks. It is collected from the records of
  * ppn-unpack, which are not trusted. Pure. */
 
-#include "base/vm.h"
-#include "unpack/protocol.h"
+#include "lib/model/vm.h"
+#include "lib/unpack/protocol.h"
 
 enum { OVF_NETWORK_NAME_MAX = 80 };
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "input/text.h"
+#include "lib/input/text.h"
 
 bool cli_is_checksum(struct ppn_slice text)
 {

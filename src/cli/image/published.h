@@ -3,7 +3,7 @@
 
 /* Pure readers for what publishers put on their servers: checksum files and folder listings. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { CLI_CHECKSUM_MAX = 128, CLI_FILE_NAME_MAX = 255 };
 

@@ -4,8 +4,8 @@
 /* Gets the images of the catalog (catalog.h) from their publishers. Functions that return an int
  * return an exit code. */
 
-#include "base/name.h"
 #include "cli/common/cli.h"
+#include "lib/base/name.h"
 
 /* Downloads the image, checks it and adds it, unless this node has the publisher's current file.
  * With name NULL it lists the catalog. `as` and `sha256` are NULL, or replace the catalog's name for

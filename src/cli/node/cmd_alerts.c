@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <sodium.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
-#include "monitor/send/channel.h"
+#include "services/monitor/send/channel.h"
 
 enum { TARGET_MAX = 512, TEST_S = 60 };
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include <stdlib.h>
 
-#include "base/space.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
+#include "lib/model/space.h"
 
 static void add_size(struct cli_table *table, const json_t *object, const char *key)
 {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rights.h"
+#include "lib/model/rights.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
@@ -18,10 +18,10 @@
 #include "cli/node/doctor_hardware.h"
 #include "cli/node/problem_words.h"
 #include "cli/sign/cli_admin.h"
-#include "host/os_release.h"
+#include "lib/host/os_release.h"
 #include "ppn_version.h"
-#include "problem/core/judge.h"
-#include "problem/json/problem_json.h"
+#include "services/problem/core/judge.h"
+#include "services/problem/json/problem_json.h"
 
 struct doctor {
     struct cli *cli;
@@ -132,23 +132,6 @@ static void take_status(struct doctor *doctor, const json_t *status)
     doctor->left_out = cli_number(status, "problems_left_out", 0);
 }
 
-static void take_older_status(struct doctor *doctor, const json_t *status)
-{
-    const json_t *alarms = json_object_get(status, "alarms");
-    for (size_t i = 0; i < json_array_size(alarms); i++) {
-        const json_t *alarm = json_array_get(alarms, i);
-        (void)json_array_append_new(doctor->findings,
-                                    json_pack("{ss ss ss ss}", "code", cli_text(alarm, "code"),
-                                              "severity", "problem", "text", cli_text(alarm, "text"),
-                                              "fix", cli_text(alarm, "fix")));
-    }
-    (void)json_array_extend(doctor->findings, json_object_get(status, "findings"));
-    if (cli_text(status, "problem")[0] != '\0')
-        PROBLEM_ADD(&doctor->own, NODE_PROBLEM, &doctor->self, cli_text(status, "problem"));
-    if (strcmp(cli_text(status, "mesh"), "plain") == 0)
-        PROBLEM_ADD(&doctor->own, MESH_PLAIN, &doctor->self);
-}
-
 static void check_here(struct doctor *doctor)
 {
     struct api_client_failure failure;
@@ -169,7 +152,6 @@ static void check_here(struct doctor *doctor)
     } else {
         struct host_prerequisites found = host_prerequisites(host_runs_os());
         problem_judge_prerequisites(&doctor->own, &doctor->self, &found);
-        take_older_status(doctor, status);
     }
     problem_judge_clock(&doctor->own, &doctor->self, host_clock());
     for (uint32_t i = 0; i < doctor->own.count; i++) {

@@ -4,7 +4,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 static void tell(const struct cli *cli, const json_t *event)
 {

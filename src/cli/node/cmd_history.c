@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cli/common/cli_print.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 enum { LIMIT_USUAL = 30, LIMIT_MAX = 500, TARGET_MAX = 192 };
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "cli/common/cli.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 /* A file of metrics outlives the daemon, so it must also show when the daemon did not answer. */
 #define UP_HEAD                                                                                    \

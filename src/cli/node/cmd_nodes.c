@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/arch.h"
-#include "base/name.h"
-#include "base/rights.h"
+#include "lib/model/arch.h"
+#include "lib/base/name.h"
+#include "lib/model/rights.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"

@@ -5,9 +5,8 @@
 #include <unistd.h>
 
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_print.h"
 #include "cli/node/report_collect.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/ppn"
 

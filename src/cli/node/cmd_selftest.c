@@ -4,7 +4,7 @@
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 
 static struct cli_task task;
 static bool last;
@@ -66,7 +66,7 @@ static void print_result(const struct cli *cli, const json_t *result)
     const json_t *steps = json_object_get(result, "steps");
     size_t skipped = 0;
     for (size_t i = 0; i < json_array_size(steps); i++)
-        skipped += strcmp(cli_text(json_array_get(steps, i), "result"), "skipped") == 0;
+        skipped += ppn_json_is(json_array_get(steps, i), "result", "skipped");
 
     print_steps(cli, steps);
     (void)putchar('\n');

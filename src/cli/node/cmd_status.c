@@ -65,22 +65,12 @@ static void print_problems(struct cli *cli, const json_t *problems)
         cli_fact(cli, "hints", CLI_PLAIN, "%u; see %s", hints, STEP_WORDS(cli, DOCTOR));
 }
 
-static void print_older_problems(struct cli *cli, const json_t *status)
-{
-    const json_t *alarms = json_object_get(status, "alarms");
-    if (cli_number(status, "joins_waiting", 0) > 0)
-        cli_fact(cli, "joins", CLI_YELLOW, "%lld waiting; see %s",
-                 (long long)cli_number(status, "joins_waiting", 0), STEP_WORDS(cli, LIST_JOINS));
-    for (size_t i = 0; i < json_array_size(alarms); i++)
-        print_problem(cli, "ALARM", CLI_RED, json_array_get(alarms, i));
-}
-
 static void print_status(struct cli *cli, const json_t *status)
 {
     char up[CLI_TEXT_MAX];
     const char *network = cli_text(status, "network"), *phase = cli_text(status, "phase");
     cli_age_text(cli_number(status, "uptime_ms", 0), up);
-    cli_fact(cli, "network", CLI_BOLD, "%s", network[0] != '\0' ? network : "none yet");
+    cli_fact(cli, "pool", CLI_BOLD, "%s", network[0] != '\0' ? network : "none yet");
     cli_fact(cli, "node", CLI_PLAIN, "%s (%s)%s", cli_text(status, "name"),
              cli_text(status, "fingerprint"),
              cli_flag(status, "admin") ? ", holds the admin key" : "");
@@ -131,10 +121,7 @@ static void print_status(struct cli *cli, const json_t *status)
     if (cli_flag(status, "cordoned"))
         cli_fact(cli, "cordoned", CLI_YELLOW, "accepts no new VMs until you run: %s",
                  STEP_WORDS(cli, UNCORDON, cli_text(status, "name")));
-    if (json_object_get(status, "problems") != NULL)
-        print_problems(cli, json_object_get(status, "problems"));
-    else
-        print_older_problems(cli, status);
+    print_problems(cli, json_object_get(status, "problems"));
     if (cli_text(status, "problem")[0] != '\0')
         cli_fact(cli, "problem", CLI_RED, "%s", CLI_ADVISED(cli, status, "problem"));
 }

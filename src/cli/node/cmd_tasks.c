@@ -3,10 +3,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/task_id.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
-#include "input/name.h"
+#include "lib/base/task_id.h"
+#include "lib/input/name.h"
 
 enum { TARGET_MAX = 512, PROGRESS_MAX = 4 * CLI_TEXT_MAX };
 
@@ -161,11 +161,10 @@ static json_t *find(struct cli *cli, const char *word, int *code)
     return task;
 }
 
-static int show(struct cli *cli, const struct cli_task *options, json_t *task)
+static int show(struct cli *cli, const struct cli_task *, json_t *task)
 {
     const json_t *notes = json_object_get(task, "notes");
     char progress[PROGRESS_MAX], age[CLI_TEXT_MAX];
-    (void)options;
     if (cli->json) {
         cli_print_json(json_pack("{s:i, s:O}", "schema", API_SCHEMA, "task", task));
         return CLI_OK;

@@ -4,9 +4,8 @@
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
-#include "cli/common/cli_task.h"
-#include "os/os_time_text.h"
-#include "os/os_zone.h"
+#include "lib/os/os_time_text.h"
+#include "lib/os/os_zone.h"
 
 /* A zone's name can mislead: Etc/GMT+3 is three hours behind UTC. The line goes to standard error,
  * because scripts read the name from standard output. */

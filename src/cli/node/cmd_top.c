@@ -9,7 +9,7 @@
 
 #include "cli/common/cli_print.h"
 #include "cli/node/top_text.h"
-#include "os/os_time_text.h"
+#include "lib/os/os_time_text.h"
 
 enum {
     REFRESH_MS = 2000,

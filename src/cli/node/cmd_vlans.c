@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/vlan.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/json.h"
+#include "lib/model/vlan.h"
 
 enum { TARGET_MAX = 512 };
 
@@ -74,7 +74,7 @@ static void print(const struct cli *cli, const json_t *node, const struct ppn_vl
         (void)printf("%s %u", i > 0 ? "," : "", vlans->ids[i]);
     (void)putchar('\n');
 
-    if (vlans->count > 0 && strcmp(cli_text(node, "link"), "cable") != 0)
+    if (vlans->count > 0 && !ppn_json_is(node, "link", "cable"))
         (void)fprintf(stderr, "Warning: VMs cannot use them until %s is connected by cable.\n",
                       name);
 }
@@ -88,8 +88,7 @@ static void warn_of_disconnected(struct cli *cli)
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
         int64_t id = cli_number(vm, "lan_vlan", 0);
-        if (ppn_vlans_has(&removed, (uint64_t)id) &&
-            strcmp(cli_text(vm, "node"), cli->args[0]) == 0)
+        if (ppn_vlans_has(&removed, (uint64_t)id) && ppn_json_is(vm, "node", cli->args[0]))
             (void)fprintf(stderr, "Warning: %s is now disconnected from VLAN %" PRId64 ".\n",
                           cli_text(vm, "name"), id);
     }

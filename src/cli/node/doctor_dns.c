@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "os/os_net.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_net.h"
 
 bool cli_domain_leads_to(const char *domain, const json_t *addresses)
 {

@@ -4,7 +4,6 @@
 /* The DNS lookups of ppn doctor. These functions block. */
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Whether the domain resolves, and only to members of `addresses`, an array of strings. */
 bool cli_domain_leads_to(const char *domain, const json_t *addresses);

@@ -4,17 +4,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/common/cli_print.h"
-#include "host/battery.h"
-#include "host/hardware.h"
-#include "host/sensors.h"
-#include "monitor/send/jobs.h"
-#include "monitor/send/smart.h"
-#include "os/os_child.h"
-#include "os/os_path.h"
-#include "problem/core/judge.h"
-#include "problem/json/problem_json.h"
+#include "lib/base/json.h"
+#include "lib/host/battery.h"
+#include "lib/host/hardware.h"
+#include "lib/host/sensors.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_path.h"
+#include "services/monitor/send/jobs.h"
+#include "services/monitor/send/smart.h"
+#include "services/problem/core/judge.h"
+#include "services/problem/json/problem_json.h"
 
 enum { KERNEL_LOG_MAX = 2 * 1024 * 1024, KERNEL_LOG_S = 15, PACKAGES_S = 5, LABEL_WIDTH = 18 };
 

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/advice_json.h"
 #include "cli/common/cli_print.h"
+#include "lib/base/advice_json.h"
 
 enum { PART_MAX = CLI_ADVISED_MAX * 2 / 5 }; /* the rest is for the descriptions of the steps */
 

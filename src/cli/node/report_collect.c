@@ -5,14 +5,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/node/doctor_hardware.h"
-#include "os/os_child.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
+#include "lib/base/json.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
 #include "ppn_version.h"
-#include "report/report.h"
+#include "services/report/report.h"
 
 #define LOG_LINES "500"
 
@@ -70,7 +70,7 @@ static void ask_machines(struct cli *cli, json_t *nodes, struct ppn_instant dead
         for (size_t i = 0, asked = 0; i < json_array_size(nodes); i++) {
             json_t *node = json_array_get(nodes, i);
             if (cli_flag(node, "self") ||
-                (strcmp(cli_text(node, "state"), "alive") == 0 && ++asked < MACHINES_MAX))
+                (ppn_json_is(node, "state", "alive") && ++asked < MACHINES_MAX))
                 ask(cli, node, parts[part].route, parts[part].field, deadline);
             else
                 note_missing(node, parts[part].field, "the machine was not asked");

@@ -6,7 +6,7 @@
 
 #include "cli/common/cli_print.h"
 
-enum unit { PERCENT, BYTES, CELSIUS };
+enum unit { PERCENT, BYTES, CELSIUS, MILLISECONDS };
 
 enum { BUSY_PERCENT = 90, HOT_CELSIUS = 85, SPARKS_MIN = 12, SPARKS_MAX = 60, LEVELS = 8 };
 
@@ -27,6 +27,8 @@ static const char *value_text(double value, enum unit unit, char text[static CLI
     text[0] = '\0';
     if (value >= 0 && unit == BYTES)
         cli_size_text((uint64_t)value, text);
+    else if (value >= 0 && unit == MILLISECONDS)
+        (void)snprintf(text, CLI_TEXT_MAX, "%.*fms", value < 1 ? 2 : 0, value);
     else if (value >= 0)
         (void)snprintf(text, CLI_TEXT_MAX, "%.0f%s", value, unit == PERCENT ? "%" : "C");
     return text;
@@ -62,6 +64,11 @@ static void add_usage(struct cli_table *table, const json_t *row)
     cli_cell(table, colour_of(row, cpu >= BUSY_PERCENT), "%s", value_text(cpu, PERCENT, text));
     add_pair(table, colour, field(row, "memory_used_bytes"), field(row, "memory_total_bytes"));
     add_pair(table, colour, field(row, "disk_used_bytes"), field(row, "disk_total_bytes"));
+}
+
+static void add_rates(struct cli_table *table, const json_t *row)
+{
+    enum cli_colour colour = colour_of(row, false);
     add_pair(table, colour, field(row, "disk_read_bytes_per_s"),
              field(row, "disk_write_bytes_per_s"));
     add_pair(table, colour, field(row, "network_receive_bytes_per_s"),
@@ -81,8 +88,6 @@ static const char *problem_of(const json_t *node)
         return "has a nearly full disk";
     if (cli_flag(node, "throttled"))
         return "is slowed down by heat";
-    if (is(node, "status", "old"))
-        return "does not record metrics: upgrade it";
     if (is(node, "status", "hidden"))
         return "shows its metrics only to machines with the `operate` permission";
     return is(node, "status", "waiting") ? "has not answered yet" : "";
@@ -115,6 +120,7 @@ static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
         double heat = field(node, "temperature_celsius");
         cli_cell(&table, colour_of(node, false), "%s", cli_text(node, "name"));
         add_usage(&table, node);
+        add_rates(&table, node);
         cli_cell(&table, colour_of(node, heat >= HOT_CELSIUS), "%s",
                  value_text(heat, CELSIUS, text));
         cli_cell(&table, colour_of(node, is(node, "power", "battery")), "%s",
@@ -132,6 +138,39 @@ static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
     }
 }
 
+static void add_waits(struct cli_table *table, const json_t *vm)
+{
+    char text[CLI_TEXT_MAX];
+    bool disk = cli_flag(vm, "waits_for_disk") || cli_flag(vm, "at_io_limit");
+
+    cli_cell(table, colour_of(vm, cli_flag(vm, "waits_for_cpu")), "%s",
+             value_text(field(vm, "cpu_wait_percent"), PERCENT, text));
+    cli_cell(table, colour_of(vm, disk), "%s",
+             value_text(field(vm, "disk_wait_ms"), MILLISECONDS, text));
+}
+
+/* The daemon decides which of these apply. */
+static void print_bottlenecks(const struct cli *cli, const json_t *vm, FILE *out)
+{
+    static const struct {
+        const char *key, *text;
+    } bottlenecks[] = {
+        {"waits_for_cpu", "waits for a CPU, because its machine is busy; move or stop a VM"},
+        {"at_cpu_limit", "is using all of its CPUs; add CPUs if its machine has more, or move it"},
+        {"waits_for_disk",
+         "waits for a slow or busy disk; a replica, backup or VM may be using it"},
+        {"at_io_limit", "is at its disk I/O limit; raise the limit if it is too slow"},
+        {"shrunk", "is shrunk, because its machine is short of memory; move or stop a VM"}};
+    char name[CLI_CELL_MAX + 1];
+
+    (void)snprintf(name, sizeof(name), "%s", cli_text(vm, "name"));
+    cli_clean(name);
+    for (size_t i = 0; i < sizeof(bottlenecks) / sizeof(bottlenecks[0]); i++)
+        if (cli_flag(vm, bottlenecks[i].key))
+            (void)fprintf(out, "%s%s %s%s\n", cli_colour(cli, CLI_YELLOW), name,
+                          bottlenecks[i].text, cli_colour(cli, CLI_PLAIN));
+}
+
 struct ranked {
     long cpu; /* rounded to a percent, so that idle VMs keep their order */
     size_t index;
@@ -147,8 +186,10 @@ static int busiest_first(const void *first, const void *second)
 
 static void print_vms(const struct cli *cli, const json_t *vms, FILE *out)
 {
-    static const char *const heads[] = {"VM",      "NODE",  "STATE",       ">CPU",
-                                        ">MEMORY", ">DISK", ">READ/WRITE", ">IN/OUT"};
+    /* The rates come last, because a terminal of 80 columns cuts the lines off. */
+    static const char *const heads[] = {"VM",          "NODE",   "STATE",     ">CPU",
+                                        ">MEMORY",     ">DISK",  ">CPU WAIT", ">DISK WAIT",
+                                        ">READ/WRITE", ">IN/OUT"};
     size_t count = json_array_size(vms);
     struct ranked *order = count > 0 ? calloc(count, sizeof(*order)) : NULL;
     struct cli_table table;
@@ -164,9 +205,13 @@ static void print_vms(const struct cli *cli, const json_t *vms, FILE *out)
         cli_cell(&table, colour_of(vm, false), "%s", cli_text(vm, "node"));
         cli_cell(&table, cli_state_colour(cli_text(vm, "state")), "%s", cli_text(vm, "state"));
         add_usage(&table, vm);
+        add_waits(&table, vm);
+        add_rates(&table, vm);
     }
     (void)fputc('\n', out);
     cli_table_print(cli, &table, out);
+    for (size_t i = 0; i < count; i++)
+        print_bottlenecks(cli, json_array_get(vms, order[i].index), out);
     free(order);
 }
 
@@ -190,6 +235,8 @@ static const struct line {
              {"write/s", "disk_write_bytes_per_s", BYTES, NULL, 1024},
              {"in/s", "network_receive_bytes_per_s", BYTES, NULL, 1024},
              {"out/s", "network_transmit_bytes_per_s", BYTES, NULL, 1024},
+             {"cpu wait", "cpu_wait_percent", PERCENT, NULL, 100},
+             {"disk wait", "disk_wait_ms", MILLISECONDS, NULL, 20},
              {"temp", "temperature_celsius", CELSIUS, NULL, 100},
              {"battery", "battery_percent", PERCENT, NULL, 100}};
 
@@ -232,7 +279,7 @@ static void spark(const json_t *column, size_t marks, double full, bool unicode,
 
 void cli_top_day(const struct cli *cli, const json_t *answer, size_t width, bool unicode, FILE *out)
 {
-    enum { BESIDE = 30 }; /* columns for the name and the numbers */
+    enum { BESIDE = 36 }; /* columns for the name and the numbers */
     char axis[SPARKS_MAX + CLI_TEXT_MAX], text[CLI_CELL_MAX + 1];
     size_t minutes = json_array_size(json_object_get(answer, "time"));
     size_t marks = width > BESIDE + SPARKS_MIN ? width - BESIDE : SPARKS_MIN;

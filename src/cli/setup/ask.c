@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
-#include "input/address.h"
-#include "input/name.h"
-#include "input/text.h"
+#include "lib/input/address.h"
+#include "lib/input/name.h"
+#include "lib/input/text.h"
 #include "node/pool/options_file.h"
 
 enum { ANSWER_MAX = 4096, COMMAND_MAX = 8192 }; /* a terminal's limit for one line */

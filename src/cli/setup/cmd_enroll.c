@@ -4,9 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/token.h"
-#include "base/endpoint.h"
-#include "base/host.h"
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_encryption_offer.h"
 #include "cli/node/cmd_address.h"
@@ -16,10 +13,12 @@
 #include "cli/setup/ports.h"
 #include "cli/setup/rented.h"
 #include "cli/setup/validate.h"
-#include "input/address.h"
-#include "input/text.h"
-#include "os/os_address.h"
-#include "os/os_public.h"
+#include "lib/base/host.h"
+#include "lib/input/address.h"
+#include "lib/input/text.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_public.h"
+#include "pool/admission/token.h"
 
 /* Each run inspects the other machine and performs only the missing steps: the package, the invite,
  * the settings and the first contact. The same command therefore finishes an interrupted enrolment,
@@ -101,7 +100,7 @@ static bool was_invited_here(const struct enroll *enroll)
         (void)sodium_bin2hex(network, sizeof(network), token.network.bytes, PPN_HASH_SIZE);
     sodium_memzero(&token, sizeof(token));
     sodium_memzero(text, sizeof(text));
-    return strcmp(network, cli_text(enroll->here, "network_id")) == 0;
+    return ppn_json_is(enroll->here, "network_id", network);
 }
 
 /* Checks our own log, because a machine that was off does not know that it was revoked. */
@@ -122,7 +121,7 @@ static int check_pool(struct enroll *enroll)
     static const char advice[] = "see \"A new identity\" in /usr/share/doc/ppn/manual/lost.md";
     const char *network = cli_text(enroll->there, "network_id");
     const char *name = cli_text(enroll->there, "network");
-    if (network[0] != '\0' && strcmp(network, cli_text(enroll->here, "network_id")) != 0)
+    if (network[0] != '\0' && !ppn_json_is(enroll->here, "network_id", network))
         return enroll_fail(enroll, CLI_REFUSED,
                            "%s is in another pool%s%.64s. To move it with its VMs, %s",
                            enroll->host, name[0] != '\0' ? ", " : "", name, advice);
@@ -474,7 +473,7 @@ static int cmd_enroll(struct cli *cli)
     bool json = cli->json;
     cli->json = false; /* the calls below would print their answers, including the invite */
     enroll.here = cli_call(cli, API_GET, "/v1/status", NULL, NULL, &code);
-    if (code == CLI_OK && strcmp(cli_text(enroll.here, "phase"), "member") != 0)
+    if (code == CLI_OK && !ppn_json_is(enroll.here, "phase", "member"))
         code = enroll_fail(&enroll, CLI_REFUSED,
                            "this machine is not in a pool; \"sudo ppn status\" shows why");
     if (code == CLI_OK &&

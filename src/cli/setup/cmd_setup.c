@@ -5,12 +5,8 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "admission/member_name.h"
-#include "admission/newcomer.h"
-#include "admission/token.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/consent.h"
@@ -22,12 +18,15 @@
 #include "cli/setup/settings.h"
 #include "cli/setup/validate.h"
 #include "cli/sign/cli_phrase.h"
-#include "input/text.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
+#include "lib/store/store.h"
 #include "node/pool/options_file.h"
 #include "node/pool/settings.h"
-#include "os/os_file.h"
-#include "store/store.h"
-#include "wire/stored.h"
+#include "pool/admission/member_name.h"
+#include "pool/admission/newcomer.h"
+#include "pool/admission/token.h"
+#include "pool/wire/stored.h"
 
 /* Everything is checked before anything changes. The settings are then written atomically, and the
  * service is started. Each step can be repeated, so running the command again finishes an
@@ -118,18 +117,13 @@ static void use_socket(struct setup *setup, struct ppn_slice file)
     setup->cli->socket = setup->socket;
 }
 
-static void on_fatal(void *context, const char *text)
+static void on_fatal(void *context, const char *)
 {
     (void)context; /* nothing is written here, and the daemon reports a broken disk */
-    (void)text;
 }
 
-static bool on_entry(void *context, struct ppn_slice key, struct ppn_slice value,
-                     enum ppn_error error)
+static bool on_entry(void *context, struct ppn_slice, struct ppn_slice, enum ppn_error)
 {
-    (void)key;
-    (void)value;
-    (void)error;
     *(bool *)context = true;
     return false;
 }
@@ -199,7 +193,7 @@ static bool has_keys(struct ppn_slice file)
 
 static bool is_member(const struct setup *setup)
 {
-    return strcmp(cli_text(setup->status, "phase"), "member") == 0;
+    return ppn_json_is(setup->status, "phase", "member");
 }
 
 static bool has_pool(const struct setup *setup, struct ppn_slice file)
@@ -276,7 +270,7 @@ static bool invites_elsewhere(const struct setup *setup)
         return false;
     (void)sodium_bin2hex(network, sizeof(network), token.network.bytes, PPN_HASH_SIZE);
     sodium_memzero(&token, sizeof(token));
-    return strcmp(network, cli_text(setup->status, "network_id")) != 0;
+    return !ppn_json_is(setup->status, "network_id", network);
 }
 
 /* A member ignores settings that name another pool, so they would only seem to work. */
@@ -324,7 +318,7 @@ static int check_name(const struct setup *setup)
                       name, ADMISSION_RENAME_ADVICE);
         return CLI_FAILED;
     }
-    if (strcmp(asked, cli_text(setup->status, "last_name")) != 0)
+    if (!ppn_json_is(setup->status, "last_name", asked))
         (void)fprintf(stderr,
                       "Warning: this machine keeps the name under which it joined the pool.\n%s\n",
                       ADMISSION_RENAME_ADVICE);
@@ -347,7 +341,7 @@ static bool creates_admin_key(const struct setup *setup)
 {
     struct input_setting setting;
     /* --check does not open the store of a stopped node, which may have a pool. */
-    bool unread = strcmp(cli_text(setup->status, "phase"), "unknown") == 0 ||
+    bool unread = ppn_json_is(setup->status, "phase", "unknown") ||
                   (setup->check && setup->status == NULL && has_keys(setup->merged));
     return setup_given(&setup->given, "found") != NULL && !is_member(setup) && !unread &&
            !setup_find(setup->old, "found", &setting) &&
@@ -373,7 +367,7 @@ static int add_recovery_key(struct setup *setup)
 {
     struct input_setting key;
     if (!setup->terminal || setup_given(&setup->given, "found") == NULL || is_member(setup) ||
-        strcmp(cli_text(setup->status, "phase"), "unknown") == 0 || os_file_exists(FOUNDED) ||
+        ppn_json_is(setup->status, "phase", "unknown") || os_file_exists(FOUNDED) ||
         setup_find(setup->merged, "recovery-key", &key) ||
         setup_find(setup->merged, "admin-key", &key))
         return CLI_OK;

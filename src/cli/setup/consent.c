@@ -8,8 +8,8 @@
 #include "cli/setup/next_steps.h"
 #include "cli/setup/program.h"
 #include "cli/setup/service.h"
-#include "host/os_release.h"
-#include "os/os_file.h"
+#include "lib/host/os_release.h"
+#include "lib/os/os_file.h"
 
 /* remote.sh checks the same files. */
 #define CHOSEN "/etc/ppn/hardware-chosen"

@@ -2,7 +2,6 @@
 #include "cli/setup/enroll.h"
 
 #include <stdarg.h>
-#include <string.h>
 
 enum { MESSAGE_MAX = 1024 };
 
@@ -34,9 +33,14 @@ void enroll_take_status(struct enroll *enroll)
     struct ppn_slice text = enroll_fact(enroll_ssh_report(&enroll->ssh), "status");
     json_decref(enroll->there);
     enroll->there = json_loadb((const char *)text.data, text.size, 0, NULL);
+    /* If the daemon is stopped, `ppn status --json` prints an error instead of a status. */
+    if (json_object_get(enroll->there, "error") != NULL) {
+        json_decref(enroll->there);
+        enroll->there = NULL;
+    }
 }
 
 bool enroll_is_member(const struct enroll *enroll)
 {
-    return strcmp(cli_text(enroll->there, "phase"), "member") == 0;
+    return ppn_json_is(enroll->there, "phase", "member");
 }

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/newcomer.h"
 #include "cli/common/cli_print.h"
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
+#include "pool/admission/newcomer.h"
 
 enum { NAME_BYTES = 16, USABLE_MS = 60000 }; /* an invite that expires sooner is not reused */
 

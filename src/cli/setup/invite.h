@@ -4,8 +4,8 @@
 /* The invite for one enrolled machine. It is kept in /run until it is used, so that a repeated
  * command reuses it. */
 
-#include "admission/token.h"
 #include "cli/sign/cli_admin.h"
+#include "pool/admission/token.h"
 
 enum { ENROLL_INVITE_TTL_S = 900 };
 

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: ISC
 #include <sodium.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/endpoint.h"
-#include "base/json.h"
-#include "cli/common/cli_older.h"
 #include "cli/setup/enroll.h"
 #include "cli/setup/invite.h"
 #include "cli/setup/ports.h"
-#include "input/address.h"
-#include "input/text.h"
+#include "lib/base/json.h"
+#include "lib/input/address.h"
+#include "lib/input/text.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "node/pool/options_file.h"
-#include "os/os_address.h"
 
 /* A machine joins by connecting to a member, and then starts the first WireGuard handshake. A
  * server cannot do either if the member is behind a router. So its join goes through the SSH
@@ -165,8 +163,8 @@ int enroll_wait_in_mesh(struct enroll *enroll, json_t **node)
         json_decref(*node);
         *node = find_node(enroll);
         /* The version arrives in the member's profile, so its addresses are known then, too. */
-        if (strcmp(cli_text(*node, "state"), "alive") == 0 &&
-            strcmp(cli_text(*node, "version"), cli_text(enroll->there, "version")) == 0)
+        if (ppn_json_is(*node, "state", "alive") &&
+            ppn_json_is(*node, "version", cli_text(enroll->there, "version")))
             return CLI_OK;
         if (*node != NULL && setup_clock_ms() > call_ms) {
             enroll_suggest_address(enroll, cli_text(*node, "id"));

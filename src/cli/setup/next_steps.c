@@ -2,17 +2,15 @@
 #include "cli/setup/next_steps.h"
 
 #include <glob.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "host/os_release.h"
-#include "host/prerequisites.h"
-#include "input/address.h"
-#include "input/text.h"
+#include "lib/host/os_release.h"
+#include "lib/host/prerequisites.h"
+#include "lib/input/address.h"
+#include "lib/input/text.h"
 
 enum { WAIT_MS = 20000, POLL_MS = 200, ADDRESS_MAX = INPUT_HOST_MAX + 16 };
 

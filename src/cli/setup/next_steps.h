@@ -3,8 +3,8 @@
 
 /* The messages that ppn setup prints when it has finished. */
 
-#include "base/slice.h"
 #include "cli/common/cli.h"
+#include "lib/base/slice.h"
 
 /* Waits a moment for the node to become a member, then shows its status and what to do next. `file`
  * is the text of its settings. */

@@ -9,12 +9,11 @@
 #include "cli/admin/cli_encryption_offer.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
-#include "cli/setup/next_steps.h"
 #include "cli/setup/program.h"
 #include "cli/setup/swap.h"
-#include "host/os_release.h"
-#include "host/prerequisites.h"
-#include "host/swap.h"
+#include "lib/host/os_release.h"
+#include "lib/host/prerequisites.h"
+#include "lib/host/swap.h"
 
 enum { NOTICE_MS = 12000 /* ppn-node checks the swap every 10 s */, POLL_MS = 250 };
 
@@ -57,7 +56,7 @@ int setup_encryption_check(struct cli *cli, const struct setup_encryption *choic
 
 static bool self_opens(const json_t *state, const char *how)
 {
-    return strcmp(cli_text(cli_encryption_self(state), "opens"), how) == 0;
+    return ppn_json_is(cli_encryption_self(state), "opens", how);
 }
 
 static void wait_for_notice(struct cli *cli)

@@ -9,8 +9,7 @@
 
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 static struct setup_result result;
 

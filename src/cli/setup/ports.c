@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/json.h"
-#include "os/os_address.h"
-#include "os/os_public.h"
+#include "lib/base/json.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_public.h"
 
 enum { RELAY_WAIT_MS = 10000, MOVE_WAIT_MS = 45000, POLL_MS = 500 };
 
@@ -77,8 +77,7 @@ static bool has_moved(const struct enroll *enroll, const json_t *test)
     char address[OS_ENDPOINT_TEXT];
     os_address_text(enroll->ssh.endpoint.address, address);
     return os_address_is_public(enroll->ssh.endpoint.address) && !cli_flag(test, "advertised") &&
-           strcmp(cli_text(test, "address"), address) == 0 &&
-           cli_text(test, "dns_name")[0] == '\0' &&
+           ppn_json_is(test, "address", address) && cli_text(test, "dns_name")[0] == '\0' &&
            setup_given(&enroll->settings, "advertise") == NULL;
 }
 

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
-#include "input/text.h"
-#include "os/os_child.h"
-#include "os/os_clock.h"
+#include "lib/input/text.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
 
 enum { SHOWN_LINE_MAX = 1024, TRY_TIMEOUT_S = 300 };
 

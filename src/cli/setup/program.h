@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs a program in the foreground (os/os_child.h) and waits for it: ssh may ask for a password, and
+/* Runs a program in the foreground (lib/os/os_child.h) and waits for it: ssh may ask for a password, and
  * Ctrl-C ends it. It also ends when this process dies. */
 
 #include <pwd.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum {
     SETUP_OUTPUT_MAX = 32 * 1024, /* only the end of a longer output is kept */

@@ -7,8 +7,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
 
 enum { LIST_MAX = 1024 * 1024 };
 

@@ -5,9 +5,7 @@
  * this list keeps it from being invited later with the permissions of one of the owner's
  * machines. */
 
-#include <stdbool.h>
-
-#include "base/error.h"
+#include "lib/base/error.h"
 
 #define ENROLL_RENTED_FILE "/etc/ppn/rented-hosts"
 

@@ -3,12 +3,12 @@
 
 #include <stdio.h>
 
-#include "base/endpoint.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
-#include "host/facts.h"
-#include "os/os_net.h"
-#include "os/os_public.h"
+#include "lib/host/facts.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_public.h"
 
 /* IPv6 is ignored, because machines at home have public IPv6 addresses too. */
 static bool has_public_address(void)
@@ -38,7 +38,7 @@ int setup_rented_first(bool may_ask)
                   "This machine appears to be rented (%s). Its provider could read the new pool's "
                   "admin key and recovery phrase, and take control of all machines and VMs.\n"
                   "To keep both on a machine of your own, follow \"A rented machine comes first\" "
-                  "in the manual (/usr/share/doc/ppn/manual/add-machines.md).\n",
+                  "in the manual (/usr/share/doc/ppn/manual/sites.md).\n",
                   cloud);
     if (may_ask && setup_ask_yes("Trust this machine, and create the pool here anyway? [y/N] "))
         return CLI_OK;

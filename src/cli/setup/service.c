@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "cli/setup/service.h"
 
-#include <errno.h>
 #include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,9 +9,9 @@
 
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "host/os_release.h"
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/host/os_release.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
 
 #define DROP_IN_FOLDER "/etc/systemd/system/ppn-node.service.d"
 #define DROP_IN        DROP_IN_FOLDER "/state-dir.conf"

@@ -3,9 +3,7 @@
 
 /* What ppn setup does to the machine besides the settings: systemd and the network managers. */
 
-#include <stdbool.h>
-
-#include "base/error.h"
+#include "lib/base/error.h"
 
 bool setup_has_systemd(void);
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "input/text.h"
+#include "lib/input/text.h"
 
 enum { LINE_MAX_SIZE = SETUP_KEY_MAX + SETUP_VALUE_MAX + 8 };
 

@@ -4,9 +4,9 @@
 /* Parses the settings that the user gives to ppn setup, and merges them into ppn-node.conf. Pure.
  * Keys and values are validated later, by ppn-node --check-config. */
 
-#include "base/slice.h"
-#include "input/invite.h"
-#include "input/setting.h"
+#include "lib/base/slice.h"
+#include "lib/input/invite.h"
+#include "lib/input/setting.h"
 
 #define SETUP_CONFIG    "/etc/ppn/ppn-node.conf"
 #define SETUP_STATE_DIR "/var/lib/ppn"

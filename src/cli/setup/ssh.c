@@ -9,17 +9,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
 #include "cli/common/cli_print.h"
-#include "cli/setup/settings.h"
 #include "cli/setup/survey.h"
 #include "cli/sign/cli_ask.h"
-#include "input/address.h"
-#include "input/text.h"
-#include "os/os_address.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_public.h"
+#include "lib/input/text.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_public.h"
 
 enum {
     QUICK_S = 120,

@@ -5,11 +5,11 @@
  * it. A process has at most one such connection. Functions that return false have printed the
  * reason. */
 
-#include "admission/admin/admin_key.h"
-#include "base/facts.h"
 #include "cli/setup/program.h"
-#include "input/address.h"
-#include "os/os_address.h"
+#include "lib/input/address.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_address.h"
+#include "pool/admission/admin/admin_key.h"
 
 enum { ENROLL_SSH_OPTIONS_MAX = 64, ENROLL_SSH_LOST = 255 };
 

@@ -4,8 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 enum { NUMBER_DIGITS_MAX = 17 };
 enum { GLIBC_MINOR_MIN = 36 }; /* 2.36 is in Debian 12, on which the package is built */
@@ -135,7 +134,7 @@ bool enroll_version(struct ppn_slice report, char version[static ENROLL_FACT_MAX
                 !enroll_fact_is(report, "package-state", "not-installed");
     (void)enroll_fact_text(report, *packaged ? "package" : "program", version);
     char *dash = strchr(version, '-');
-    if (!*packaged && dash != NULL) /* 0.3.0-dev comes before 0.3.0 */
+    if (!*packaged && dash != NULL) /* 1.0.0-dev comes before 1.0.0 */
         *dash = '~';
     return version[0] == '\0' ||
            (version[0] >= '0' && version[0] <= '9' &&

@@ -3,8 +3,8 @@
 
 /* Interprets the facts that remote.sh reports to ppn enroll. Pure; a report is untrusted. */
 
-#include "base/facts.h"
-#include "base/slice.h"
+#include "lib/base/slice.h"
+#include "lib/model/facts.h"
 
 enum {
     ENROLL_FACT_MAX = 255,

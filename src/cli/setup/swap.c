@@ -7,15 +7,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/common/cli_print.h"
 #include "cli/setup/next_steps.h"
 #include "cli/setup/program.h"
 #include "cli/setup/service.h"
 #include "cli/setup/swap_tables.h"
-#include "host/facts.h"
-#include "host/swap.h"
-#include "input/text.h"
-#include "os/os_file.h"
+#include "lib/host/facts.h"
+#include "lib/host/swap.h"
+#include "lib/input/text.h"
+#include "lib/os/os_file.h"
 
 /* The steps are: swapoff, write crypttab, write fstab, start the device. Only the change of fstab
  * affects the next boot, and it is atomic, so a crash leaves the old setup or the new one. */

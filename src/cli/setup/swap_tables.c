@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "input/text.h"
+#include "lib/input/text.h"
 
 enum { SOURCE, TARGET, TYPE, OPTIONS, FIELDS };
 enum { LINE_MAX_BYTES = SETUP_SWAP_SOURCE_MAX + 160 };

@@ -8,9 +8,7 @@
  * it, and `swapon` undoes everything. The line in crypttab has no effect until fstab refers to its
  * device. */
 
-#include <stdbool.h>
-
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { SETUP_SWAP_NAME_MAX = 32, SETUP_SWAP_SOURCE_MAX = 320 };
 

@@ -9,7 +9,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 enum { MESSAGE_MAX = 1024 };
 

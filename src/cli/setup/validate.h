@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 /* Makes ppn-node check the settings in `merged`, and prints its findings after "ppn COMMAND: ". A
  * finding about a line of `old` includes its line number in ppn-node.conf. Returns an exit code. */

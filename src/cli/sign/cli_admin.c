@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/last_signed.h"
-#include "base/assert.h"
-#include "base/name.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/last_signed.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_authority.h"

@@ -6,9 +6,9 @@
 
 #include <stdbool.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/admin_log.h"
-#include "admission/author.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/admin_log.h"
+#include "pool/admission/author.h"
 #include "cli/common/cli.h"
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_signer.h"

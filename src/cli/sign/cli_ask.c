@@ -95,11 +95,9 @@ int cli_read_certificate(const char *path, char pem[static INPUT_CERTIFICATE_MAX
     return read_with(input_certificate, path, INPUT_CERTIFICATE_FILE_MAX, pem);
 }
 
-bool cli_ask_passphrase(void *context, const char *path,
-                        char text[static ADMISSION_PASSPHRASE_MAX + 1])
+bool cli_ask_passphrase(void *, const char *path, char text[static ADMISSION_PASSPHRASE_MAX + 1])
 {
     char prompt[PATH_MAX + 32];
-    (void)context;
     (void)snprintf(prompt, sizeof(prompt), "Passphrase of %s: ", path);
     return cli_ask_exact(prompt, text);
 }

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads secrets and other answers from the terminal or from a file (input/secret.h). */
+/* Reads secrets and other answers from the terminal or from a file (lib/input/secret.h). */
 
-#include <stdbool.h>
-
-#include "admission/admin/admin_key.h"
-#include "input/certificate.h"
-#include "input/secret.h"
+#include "lib/input/certificate.h"
+#include "lib/input/secret.h"
+#include "pool/admission/admin/admin_key.h"
 
 /* Reads a trimmed line from the controlling terminal. Returns false if there is no terminal or the
  * input ended. The caller must wipe the text. */

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/authority/authority.h"
-#include "base/name.h"
+#include "pool/admission/authority/authority.h"
+#include "lib/base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum { PATIENCE_MS = 5000, TRIES = 4, WORDS = 8 };
 

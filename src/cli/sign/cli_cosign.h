@@ -3,8 +3,8 @@
 
 /* Log entries that need the keys of several machines. A file goes from signer to signer. */
 
-#include "admission/admin/partly_signed.h"
 #include "cli/sign/cli_signer.h"
+#include "pool/admission/admin/partly_signed.h"
 
 enum { CLI_COSIGN_NAME_MAX = 128 };
 

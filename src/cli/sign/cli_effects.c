@@ -4,20 +4,17 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/rights.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
+#include "lib/model/rights.h"
 
 enum { TEXT_MAX = 1024, POLL_MS = 100, CONFIRM_POLLS = 50, PUBLISH_TRIES = 10 };
 
-static void tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
-
 /* Prints one line without control characters, because `ppn --node` does not trust the node. */
-static void tell(const char *format, ...)
+[[gnu::format(printf, 1, 2)]] static void tell(const char *format, ...)
 {
     char text[TEXT_MAX];
     va_list arguments;
@@ -96,8 +93,8 @@ static void port_text(const json_t *port, const char *node, char text[static TEX
         (void)snprintf(text, TEXT_MAX, "%s %lld:%lld%s%s%s", vm,
                        (long long)cli_number(port, "port", 0),
                        (long long)cli_number(port, "vm_port", 0),
-                       strcmp(cli_text(port, "protocol"), "udp") == 0 ? "/udp" : "",
-                       lan ? "" : " --on ", lan ? "" : node);
+                       ppn_json_is(port, "protocol", "udp") ? "/udp" : "", lan ? "" : " --on ",
+                       lan ? "" : node);
 }
 
 static json_t *port_request(const json_t *port)
@@ -115,7 +112,7 @@ static bool publish_again(struct cli *cli, const json_t *port, struct api_client
     char target[TEXT_MAX];
     if (!cli_target(target, sizeof(target), "vms", cli_text(port, "vm_id"), "/ports"))
         return false;
-    json_t *body = port_request(port);
+    json_auto_t *body = port_request(port);
     struct api_client_call call = {.method = API_POST, .target = target, .body = body};
     enum ppn_error error = PPN_ERROR_EXISTS;
     /* haproxy exits when its last domain is unpublished, and holds its ports for a moment. */
@@ -125,7 +122,6 @@ static bool publish_again(struct cli *cli, const json_t *port, struct api_client
         error = api_client_do(cli_api(cli), &call, &answer, failure);
         free(answer);
     }
-    json_decref(body);
     return error == PPN_OK;
 }
 
@@ -136,7 +132,7 @@ static void port_key(const json_t *port, char text[static TEXT_MAX])
         (void)snprintf(text, TEXT_MAX, "%s", cli_text(port, "domain"));
     else
         (void)snprintf(text, TEXT_MAX, "%lld%s", (long long)cli_number(port, "port", 0),
-                       strcmp(cli_text(port, "protocol"), "udp") == 0 ? "/udp" : "");
+                       ppn_json_is(port, "protocol", "udp") ? "/udp" : "");
 }
 
 static bool unpublish(struct cli *cli, const json_t *port, struct api_client_failure *failure)
@@ -190,19 +186,12 @@ static void describe(const struct effects *effects, const json_t *port, char tex
     port_text(port, can_republish(effects, port) ? cli_text(port, "node") : "NODE", text);
 }
 
-/* Whether a thief may have published the port. A port that another machine signed is not suspect;
- * it is only waiting for a replacement machine. A 0.2.0 node does not report the signer, so every
- * port that could be reopened is suspect there. */
-static bool is_in_doubt(const struct effects *effects, const json_t *port)
-{
-    return cli_text(port, "signer_id")[0] != '\0' ? is_of_revoked(effects, port)
-                                                  : can_republish(effects, port);
-}
-
 static enum cli_ports ask(const struct effects *effects, const json_t *port, enum cli_ports how)
 {
     char text[TEXT_MAX], answer[TEXT_MAX] = "";
-    if (!is_in_doubt(effects, port))
+    /* A thief cannot have published a port that another machine signed. That port is only waiting
+     * for a replacement machine. */
+    if (!is_of_revoked(effects, port))
         return how == CLI_PORTS_KEEP ? how : CLI_PORTS_NAME;
     if (how != CLI_PORTS_ASK)
         return how;
@@ -359,7 +348,7 @@ void cli_ports_name(struct cli *cli, json_t *before)
 
 void cli_warn_unseen_ports(struct cli *cli, const char *who)
 {
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     bool sees_all = false;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
@@ -370,19 +359,17 @@ void cli_warn_unseen_ports(struct cli *cli, const char *who)
         tell("Ports that were published from %s may be open again, and this machine may not see "
              "them. \"ppn publish\" on a member with the `operate` permission shows all of them.",
              who);
-    json_decref(nodes);
 }
 
 void cli_warn_leased_signer(struct cli *cli)
 {
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         if (cli_flag(node, "self") && cli_number(node, "lease_until_unix_ms", 0) != 0)
             tell("It closes when the lease of this machine ends. To keep it open, publish it on a "
                  "machine without a lease.");
     }
-    json_decref(nodes);
 }
 
 /* ---- members ---- */
@@ -391,7 +378,7 @@ static bool is_worth_waiting(const json_t *nodes)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (cli_flag(node, "revocation_pending") && strcmp(cli_text(node, "state"), "alive") == 0)
+        if (cli_flag(node, "revocation_pending") && ppn_json_is(node, "state", "alive"))
             return true;
     }
     return false;
@@ -428,11 +415,10 @@ void cli_name_unconfirmed(struct cli *cli)
 void cli_compare_replacement(struct cli *cli, const char *who, uint32_t old_rights)
 {
     char text[PPN_RIGHTS_TEXT];
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     const json_t *node = cli_node_find(nodes, who);
     if (node != NULL && cli_take_rights(node) != old_rights)
         tell("It has the permissions %s. To give it those of the machine that it replaces: ppn "
              "rights %s %s",
              cli_text(node, "rights"), cli_text(node, "name"), ppn_rights_text(old_rights, text));
-    json_decref(nodes);
 }

@@ -4,8 +4,8 @@
 /* Reports what a decision about one member, such as a revocation, does to others. This runs after
  * the decision is in the log, so it cannot delay or undo it. All output goes to standard error. */
 
-#include "base/id.h"
 #include "cli/common/cli.h"
+#include "lib/base/id.h"
 
 /* A published port closes when the machine that signed it loses its `operate` permission or its
  * membership. Call this before such a decision. Returns NULL if the node does not list its

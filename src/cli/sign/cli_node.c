@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <strings.h>
 
-#include "base/rights.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "input/name.h"
+#include "lib/input/name.h"
+#include "lib/model/rights.h"
 
 /* Helpers for the JSON object that describes a node in the API. */
 

@@ -9,12 +9,12 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "admission/paper.h"
-#include "base/json.h"
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
-#include "host/os_release.h"
+#include "lib/base/json.h"
+#include "lib/host/os_release.h"
+#include "pool/admission/paper.h"
 
 enum { STACK_WIPE_BYTES = 64 * 1024, PROMPT_MAX = 1024 };
 
@@ -281,8 +281,7 @@ int cli_phrase_enter(struct cli *cli, json_t **answer)
     if (code == CLI_OK)
         code = cli_phrase_send(cli, &phrase, "/v1/encryption/paper", answer);
 
-    /* An older daemon does not offer to open backups. */
-    if (code == CLI_OK && cli_flag(*answer, "takes_backup_key")) {
+    if (code == CLI_OK) {
         code = send_backup_key(cli, &phrase);
         (void)ppn_json_put(*answer, "opens_backups",
                            json_boolean(cli_phrase_enrol(cli, &phrase.certificate)));

@@ -4,9 +4,9 @@
 /* The recovery phrase, from which the pool key for encrypted disks is derived. Its words come only
  * from the terminal, without echo, and never leave this process. */
 
-#include "admission/crypto.h"
 #include "cli/common/cli.h"
-#include "encryption/keys/core/backup_key.h"
+#include "pool/admission/crypto.h"
+#include "pool/keys/backup_key.h"
 
 enum { CLI_PHRASE_TRIES = 3 };
 

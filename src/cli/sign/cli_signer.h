@@ -4,10 +4,10 @@
 /* The types that all ways of signing share: with a key file, with cosigners on other machines, and
  * with an authority in a VM. cli_admin.h chooses between them. */
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/admin_log.h"
-#include "admission/author.h"
 #include "cli/common/cli.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/admin_log.h"
+#include "pool/admission/author.h"
 
 enum { CLI_KEYS_MAX = ADMISSION_SIGNATURES_MAX, CLI_PATH_MAX = 4096 };
 

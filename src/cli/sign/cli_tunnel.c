@@ -11,15 +11,15 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/last_signed.h"
-#include "admission/entry.h"
-#include "base/host.h"
-#include "base/limits.h"
-#include "base/name.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/last_signed.h"
+#include "pool/admission/entry.h"
+#include "lib/base/host.h"
+#include "lib/base/limits.h"
+#include "lib/base/name.h"
 #include "cli/sign/cli_ask.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
 
 enum { HOST_MAX = 255, PORT_TEXT = 6, QUEUE = 8 };
 

@@ -3,12 +3,12 @@
 
 /* Implements --node HOST[:PORT] --key FILE. A machine that is not a member reaches the API of a
  * node over its join port, and authenticates with an admin key. A child process listens on a
- * private socket and forwards each request through its own encrypted connection (wire/channel.h).
+ * private socket and forwards each request through its own encrypted connection (pool/wire/channel.h).
  * It ends with the command. */
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 #include "cli/common/cli.h"
-#include "wire/join.h"
+#include "pool/wire/join.h"
 
 struct cli_tunnel;
 

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "cli/sign/cli_tunnel.h"
-#include "os/os_file.h"
-#include "os/os_tcp.h"
-#include "wire/channel.h"
-#include "wire/join.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_tcp.h"
+#include "pool/wire/channel.h"
+#include "pool/wire/join.h"
 
 /* One connection at a time: the command asks one thing after another. Everything blocks, with
  * deadlines; poll() waits. */

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/admin/last_signed.h"
-#include "admission/admin/partly_signed.h"
-#include "admission/explain.h"
+#include "pool/admission/admin/last_signed.h"
+#include "pool/admission/admin/partly_signed.h"
+#include "pool/admission/explain.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_cosign.h"

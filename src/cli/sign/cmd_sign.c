@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/newcomer.h"
-#include "admission/token.h"
-#include "admission/words.h"
-#include "base/name.h"
-#include "base/rights.h"
+#include "pool/admission/newcomer.h"
+#include "pool/admission/token.h"
+#include "pool/admission/words.h"
+#include "lib/base/name.h"
+#include "lib/model/rights.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"

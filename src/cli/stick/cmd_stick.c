@@ -3,16 +3,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/newcomer.h"
-#include "admission/token.h"
-#include "base/rights.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/program.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/stick/stick_target.h"
-#include "input/stick.h"
-#include "input/text.h"
+#include "lib/input/stick.h"
+#include "lib/input/text.h"
+#include "pool/admission/newcomer.h"
+#include "pool/admission/token.h"
 
 /* The order is: check everything, ask for confirmation, create the invite, write. A refusal
  * therefore leaves the disk unchanged, and an invite has to be closed only after a failed write. */
@@ -32,9 +31,8 @@ struct stick {
 
 static volatile sig_atomic_t interrupted;
 
-static void on_signal(int number)
+static void on_signal(int)
 {
-    (void)number;
     interrupted = 1;
 }
 
@@ -53,12 +51,10 @@ static int read_file(struct input_stick *settings, const char *path)
     size_t size;
     if (!cli_read_file(path, INPUT_STICK_FILE_MAX, &bytes, &size))
         return CLI_FAILED;
-    input_text(ppn_slice(bytes, size), &text);
-    bool is_cut =
-        input_is_utf16(ppn_slice(bytes, size)) && input_utf8_size(ppn_written(&text)) != text.size;
+    enum ppn_error error = input_text(ppn_slice(bytes, size), &text, &failure);
     free(bytes);
-    if (is_cut) {
-        (void)fputs("the file is cut off or damaged; save it again\n", stderr);
+    if (error != PPN_OK) {
+        (void)fprintf(stderr, "the file %s\n", failure.text);
         return CLI_FAILED;
     }
     if (input_stick_read(settings, ppn_written(&text), &failure) == PPN_OK)

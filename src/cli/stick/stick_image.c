@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "cli/setup/program.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 /* The offsets of GPT fields, in bytes from the start of the disk (UEFI specification, chapter
  * 5). */

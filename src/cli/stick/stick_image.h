@@ -5,8 +5,8 @@
  * consists of the partition table and the partition PPN-SETUP, is copied into memory, so that no
  * secret is written to a local disk. */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 enum { STICK_MIB = 1 << 20, STICK_SECTOR = 512, STICK_HEAD_BYTES = 17 * STICK_MIB };
 

@@ -13,8 +13,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/name.h"
-#include "os/os_file.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
 
 /* A stick is slow, so only a little data may wait in the cache. Otherwise Ctrl-C and the progress
  * display would hang. */

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/cli_balloon.h"
 
-#include <string.h>
-
-#include "base/vm_fields.h"
 #include "cli/common/cli_print.h"
+#include "lib/model/vm_fields.h"
 
 static enum ppn_balloon_state state_of(const json_t *vm)
 {
     const struct ppn_field *field = ppn_field_by_key(&ppn_vm_status_fields, "balloon_state");
 
     for (uint32_t state = 0; state <= field->max; state++)
-        if (strcmp(field->words[state], cli_text(vm, field->key)) == 0)
+        if (ppn_json_is(vm, field->key, field->words[state]))
             return (enum ppn_balloon_state)state;
     return PPN_BALLOON_OFF;
 }

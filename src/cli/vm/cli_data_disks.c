@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/disk_layout.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
-#include "input/size.h"
+#include "lib/input/size.h"
+#include "lib/model/disk_layout.h"
 
 #define KEY "data_disks" /* in a change, it holds edits until they are resolved */
 

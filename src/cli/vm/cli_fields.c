@@ -4,16 +4,16 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mac.h"
-#include "base/vlan.h"
-#include "base/vm_fields.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_data_disks.h"
 #include "cli/vm/cli_firewall.h"
 #include "cli/vm/cli_tags.h"
 #include "cli/vm/cli_windows.h"
-#include "input/name.h"
-#include "input/size.h"
+#include "lib/input/name.h"
+#include "lib/input/size.h"
+#include "lib/model/mac.h"
+#include "lib/model/vlan.h"
+#include "lib/model/vm_fields.h"
 
 enum { VALUE_TEXT = PPN_LABELS_MAX * (PPN_NAME_MAX + PPN_LABEL_VALUE_MAX + 2) };
 

@@ -3,8 +3,8 @@
 
 /* The options and the lines of `ppn show` that come from the table of a VM's fields. */
 
-#include "base/field.h"
 #include "cli/common/cli.h"
+#include "lib/model/field.h"
 
 /* An option that sets the VM's field with this key, and is checked by that field's rules. */
 #define CLI_FIELD(name) .take = cli_field_take, .key = (name)

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/firewall.h"
 #include "cli/common/cli_print.h"
+#include "lib/model/firewall.h"
 
 /* ---- options ---- */
 

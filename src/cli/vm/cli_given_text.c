@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/input/text.h"
 
 /* In UTF-16, a CR LF takes four bytes of the file for one byte of the text. */
 enum { FILE_GROWTH = 4 };
@@ -30,11 +30,17 @@ char *cli_given_text(struct cli *cli, const char *argument, size_t max)
     char *text = calloc((bytes != NULL ? max * FILE_GROWTH : size) + 1, INPUT_TEXT_GROWTH);
     PPN_ASSERT(text != NULL);
     struct ppn_writer writer = ppn_writer(text, size * INPUT_TEXT_GROWTH);
-    input_text(ppn_slice(bytes != NULL ? bytes : argument, size), &writer);
+    struct ppn_failure why;
+    enum ppn_error error =
+        input_text(ppn_slice(bytes != NULL ? bytes : argument, size), &writer, &why);
     free(bytes);
-    if (input_utf8_size(input_string(text)) == writer.size)
+    text[writer.size] = '\0';
+    if (error == PPN_OK && input_utf8_size(input_string(text)) == writer.size)
         return text;
     free(text);
-    (void)cli_usage(cli, "that is not UTF-8 text; convert it first, for example with iconv");
+    (void)(error != PPN_OK
+               ? cli_usage(cli, "the text %s", why.text)
+               : cli_usage(cli,
+                           "that is not UTF-8 text; convert it first, for example with iconv"));
     return NULL;
 }

@@ -12,10 +12,10 @@
 
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
-#include "input/ssh_key.h"
-#include "input/text.h"
-#include "input/user_data.h"
-#include "os/os_child.h"
+#include "lib/input/ssh_key.h"
+#include "lib/input/text.h"
+#include "lib/input/user_data.h"
+#include "lib/os/os_child.h"
 
 enum { BAD_LINES_SHOWN_MAX = 10 };
 
@@ -68,6 +68,9 @@ static void add_key(struct source *source, const struct input_ssh_key *key, json
                        PPN_SSH_KEY_TEXT_MAX);
         report(source->name, key->line, "", why.text);
     }
+    if (key->comment_not_utf8)
+        report(source->name, key->line, "the key's comment was left out: ",
+               "it is not UTF-8; to keep it, save the file as UTF-8");
     (void)json_array_append_new(keys, json_string(key->text));
 }
 
@@ -102,14 +105,17 @@ static void add_keys(struct source *source, struct ppn_slice text, json_t *keys)
 
 static void add_bytes(struct source *source, struct ppn_slice bytes, json_t *keys)
 {
+    struct ppn_failure why;
     size_t capacity = INPUT_TEXT_GROWTH * bytes.size + 1;
     struct ppn_writer text = ppn_writer(malloc(capacity), capacity);
     if (text.data == NULL) {
         report(source->name, 0, "left out: ", "out of memory");
         return;
     }
-    input_text(bytes, &text);
-    add_keys(source, ppn_written(&text), keys);
+    if (input_text(bytes, &text, &why) == PPN_OK)
+        add_keys(source, ppn_written(&text), keys);
+    else
+        report(source->name, 0, "left out: the file ", why.text);
     free(text.data);
 }
 

@@ -4,16 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/vm.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/disk_text.h"
 #include "cli/image/disk_work.h"
 #include "cli/image/http.h"
 #include "cli/image/image_add.h"
+#include "lib/model/vm.h"
 
 static const char *const keys[PPN_CDS] = {"iso", "iso2"};
 
@@ -90,8 +89,7 @@ int cli_iso_add_files(struct cli *cli, json_t *body, bool only_names)
         if (cli_is_url(typed)) /* the URL may hold a password, so it is not printed */
             return cli_usage(cli, "--%s: that is a URL. First: ppn image add URL --name NAME",
                              keys[drive]);
-        if (!disk_default_name(typed, name) ||
-            (drive > 0 && strcmp(name, cli_text(body, keys[0])) == 0))
+        if (!disk_default_name(typed, name) || (drive > 0 && ppn_json_is(body, keys[0], name)))
             return cli_usage(cli,
                              "--%s: cannot derive a unique name from the file name. First run: ppn "
                              "image add FILE --name NAME",

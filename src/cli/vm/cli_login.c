@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/sign/cli_ask.h"
 
 static bool make_hash(const char *password, char hash[static PPN_PASSWORD_HASH_MAX + 1])

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 
 /* Asks twice for a password, on the terminal, and makes its hash (crypt(5)). False: it failed and
  * printed the reason. */

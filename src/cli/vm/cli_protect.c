@@ -4,12 +4,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/advice_json.h"
-#include "base/features.h"
-#include "base/vm_fields.h"
 #include "cli/vm/cli_sync.h"
 #include "cli/vm/cli_voters.h"
-#include "input/name.h"
+#include "lib/base/advice_json.h"
+#include "lib/input/name.h"
+#include "lib/model/vm_fields.h"
 
 enum { NEW_POLL_MS = 10, NEW_POLLS_MAX = 100, LINE_MAX_BYTES = 256 };
 
@@ -33,20 +32,15 @@ static int take_every(const struct cli_arg *arg)
     return cli_put(arg, json_integer(seconds));
 }
 
-static bool is_off(const json_t *object)
-{
-    return strcmp(cli_text(object, "copy"), "off") == 0;
-}
-
 int cli_protect_take(const struct cli_arg *arg)
 {
     const json_t *body = arg->cli->body;
     const char *json = arg->option->json;
-    bool wanted = (cli_text(body, "copy")[0] != '\0' && !is_off(body)) ||
+    bool wanted = (cli_text(body, "copy")[0] != '\0' && !ppn_json_is(body, "copy", "off")) ||
                   json_object_get(body, "copy_on") != NULL ||
                   json_object_get(body, "copy_every_s") != NULL ||
                   cli_flag(body, "restart_elsewhere") || cli_flag(body, "sync");
-    if (json != NULL && strcmp(json, "\"off\"") == 0 ? wanted : is_off(body))
+    if (json != NULL && strcmp(json, "\"off\"") == 0 ? wanted : ppn_json_is(body, "copy", "off"))
         return cli_usage(arg->cli, "one option asks for a replica, and another for none");
     if (json != NULL)
         return cli_take_json(arg);
@@ -55,12 +49,12 @@ int cli_protect_take(const struct cli_arg *arg)
 
 static bool is_in(const json_t *vm, const char *state)
 {
-    return strcmp(cli_text(vm, "copy_state"), state) == 0;
+    return ppn_json_is(vm, "copy_state", state);
 }
 
 static bool wants_replica(const json_t *vm)
 {
-    return cli_text(vm, "copy")[0] != '\0' && !is_off(vm);
+    return cli_text(vm, "copy")[0] != '\0' && !ppn_json_is(vm, "copy", "off");
 }
 
 /* Formats the age of the VM's replica. Returns false if the VM has no complete replica. */
@@ -87,7 +81,7 @@ void cli_protect_cell(struct cli_table *table, const json_t *vm)
     else if (is_in(vm, "none"))
         cli_cell(table, colour_of(vm), "none");
     else if (cli_sync_is(vm, "in-step"))
-        cli_cell(table, colour_of(vm), "in-step@%s", cli_text(vm, "copy_node"));
+        cli_cell(table, colour_of(vm), "in-sync@%s", cli_text(vm, "copy_node"));
     else if (cli_sync_colour(vm) != CLI_PLAIN && age_of(vm, age))
         cli_cell(table, cli_sync_colour(vm), "%s@%s,%s", age, cli_text(vm, "copy_node"),
                  cli_text(vm, "sync_state"));
@@ -138,16 +132,17 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
     int64_t every_s = cli_number(vm, "copy_every_s", 0);
     char text[LINE_MAX_BYTES], every[CLI_TEXT_MAX];
     describe(vm, text);
-    cli_fact(cli, "copy", colour_of(vm), "%s%s%s", text, note[0] != '\0' ? "; " : "", note);
+    cli_fact(cli, "replica", colour_of(vm), "%s%s%s", text, note[0] != '\0' ? "; " : "", note);
     if (!wants_replica(vm))
         return;
     cli_age_text(every_s * 1000, every);
     if (every_s != 0)
-        cli_fact(cli, "copy", CLI_PLAIN, "updated every %s", every);
+        cli_fact(cli, "replica", CLI_PLAIN, "%supdated every %s",
+                 is_in(vm, "behind") ? "should be " : "", every);
     if (named[0] != '\0')
-        cli_fact(cli, "copy", CLI_PLAIN, "only on %s", named);
-    if (strcmp(cli_text(vm, "copy"), "any") == 0)
-        cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider %s read it",
+        cli_fact(cli, "replica", CLI_PLAIN, "only on %s", named);
+    if (ppn_json_is(vm, "copy", "any"))
+        cli_fact(cli, "replica", CLI_PLAIN, "may be on a rented machine, whose provider %s read it",
                  cli_flag(vm, "encrypted") ? "cannot" : "can");
     cli_sync_show(cli, vm);
     cli_voters_show(cli, vm);
@@ -158,15 +153,8 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
     static const struct timespec pause = {0, NEW_POLL_MS * 1000000L};
     const char *name = cli_text(vm, "name");
     char note[LINE_MAX_BYTES] = "";
-    if (is_off(request))
+    if (ppn_json_is(request, "copy", "off"))
         return;
-    if (!cli_host_has(cli, vm, PPN_FEATURE_REPLICAS) || is_off(vm)) {
-        (void)fprintf(stderr,
-                      "%s has no replica: an older version of PPN created it. When your machines "
-                      "are upgraded, run: ppn protect %s\n",
-                      name, name);
-        return;
-    }
     cli_voters_print_new(cli, vm);
     if (cli_flag(vm, "sync"))
         (void)fprintf(stderr,

@@ -4,7 +4,7 @@
 /* Published ports, for ppn publish, ppn run --publish and ppn show. */
 
 #include "cli/common/cli.h"
-#include "input/port.h"
+#include "lib/input/port.h"
 
 #define CLI_PUBLISH_USAGE INPUT_PORT_RULE
 

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/vm_group.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_publish.h"
+#include "lib/model/vm_group.h"
 
 enum { TARGET_MAX = 512, NAMES_MAX = 8, NAME_TEXT = 64, LIST_TEXT = NAMES_MAX * NAME_TEXT + 96 };
 
@@ -18,11 +18,6 @@ void cli_reach_fetch(struct cli *cli, json_t *vm)
 
     if (answer != NULL || cli_text(vm, "ipv6")[0] == '\0')
         (void)json_object_set(vm, "reach", reach != NULL ? reach : json_null());
-}
-
-static bool is(const json_t *object, const char *key, const char *word)
-{
-    return strcmp(cli_text(object, key), word) == 0;
 }
 
 /* Writes "shop", "shop and db", or "shop, db and 3 more". The items are texts, or have a name. */
@@ -93,7 +88,7 @@ static void show_separated(const struct cli *cli, const json_t *reach, const cha
     char names[LIST_TEXT];
 
     for (size_t i = 0; i < json_array_size(separated); i++)
-        if (is(json_array_get(separated, i), "cause", cause))
+        if (ppn_json_is(json_array_get(separated, i), "cause", cause))
             (void)json_array_append(chosen, json_array_get(separated, i));
     if (json_array_size(chosen) > 0)
         cli_fact(cli, "blocked", CLI_YELLOW, "to and from %s of its group: %s",
@@ -138,12 +133,14 @@ static void show_networks(const struct cli *cli, const json_t *reach)
         (void)snprintf(lan, sizeof(lan), "VLAN %lld", vlan);
         (void)snprintf(all, sizeof(all), "all of VLAN %lld", vlan);
     }
-    add(open, is(reach, "lan", "all"), all);
-    add(open, is(reach, "lan", "all") && vlan != 0, "whatever your router allows from there");
-    add(open, is(reach, "internet", "all"), "the internet");
+    add(open, ppn_json_is(reach, "lan", "all"), all);
+    add(open, ppn_json_is(reach, "lan", "all") && vlan != 0,
+        "whatever your router allows from there");
+    add(open, ppn_json_is(reach, "internet", "all"), "the internet");
     add(open, has_vms, "the VMs of its group");
 
-    bool offline = is(reach, "internet", "none"), off_lan = is(reach, "lan", "none");
+    bool offline = ppn_json_is(reach, "internet", "none"),
+         off_lan = ppn_json_is(reach, "lan", "none");
     bool any = json_array_size(open) > 0;
     const char *negation = any ? ", but not " : "not ";
     if (any || offline || off_lan)
@@ -169,14 +166,14 @@ static void show_blocked_rule(const struct cli *cli, const json_t *vm, const jso
     const char *owner = cli_text(rule, "owner");
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
-        if (!is(rule, "cause", texts[i].cause))
+        if (!ppn_json_is(rule, "cause", texts[i].cause))
             continue;
         cli_fact(cli, "blocked", CLI_YELLOW, "the rule for %s does not apply: %s%s%s", target,
                  texts[i].before, owner[0] != '\0' ? owner : cli_text(vm, "node"), texts[i].after);
         return;
     }
     cli_fact(cli, "blocked", CLI_YELLOW, "the rule for %s does not apply%s", target,
-             is(rule, "cause", "vm-range") ? ": the pool's VMs use that range" : "");
+             ppn_json_is(rule, "cause", "vm-range") ? ": the pool's VMs use that range" : "");
 }
 
 static void show_rule(const struct cli *cli, const json_t *vm, const json_t *rule)

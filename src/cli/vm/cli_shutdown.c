@@ -2,14 +2,13 @@
 #include "cli/vm/cli_shutdown.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "base/step.h"
-#include "base/vm.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
+#include "lib/base/step.h"
+#include "lib/model/vm.h"
 
 enum {
     TARGET_MAX = 512,
@@ -26,22 +25,17 @@ struct waiting {
     bool told;
 };
 
-static bool is_stopping(const json_t *vm)
-{
-    return strcmp(cli_text(vm, "state"), "stopping") == 0;
-}
-
 /* A VM that is locked by a task does not count, because its node refuses a request immediately and
  * names the task. */
 static bool is_listed_as_stopping(struct cli *cli, const char *name)
 {
-    json_t *vms = cli_fetch_list(cli, "/v1/vms");
+    json_auto_t *vms = cli_fetch_list(cli, "/v1/vms");
     bool stopping = false;
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        stopping |= is_stopping(vm) && cli_text(vm, "task")[0] == '\0' && cli_vm_meant(vm, name);
+        stopping |= ppn_json_is(vm, "state", "stopping") && cli_text(vm, "task")[0] == '\0' &&
+                    cli_vm_meant(vm, name);
     }
-    json_decref(vms);
     return stopping;
 }
 
@@ -73,10 +67,8 @@ static bool says_stopping(const char *text, const struct api_client_failure *fai
     if (text == NULL)
         return failure->failure.code == PPN_ERROR_CONFLICT &&
                failure->failure.advice.cause == PPN_CAUSE_VM_STOPPING;
-    json_t *answer = json_loads(text, 0, NULL);
-    bool stopping = is_stopping(json_object_get(answer, "vm"));
-    json_decref(answer);
-    return stopping;
+    json_auto_t *answer = json_loads(text, 0, NULL);
+    return ppn_json_is(json_object_get(answer, "vm"), "state", "stopping");
 }
 
 /* The list lags behind a VM's own node, so only that node's answer ends the wait. Returns the last
@@ -100,28 +92,6 @@ bool cli_wait_until_off(struct cli *cli, const char *vm)
     return wait_until_off(&(struct waiting){.cli = cli, .vm = vm, .since_ms = cli_now_ms()});
 }
 
-void cli_shut_down(struct cli *cli, const char *vm)
-{
-    char target[TARGET_MAX];
-    struct waiting waiting = {.cli = cli, .vm = vm, .since_ms = cli_now_ms()};
-    struct api_client_call call = {.method = API_POST, .target = target};
-    struct api_client_failure failure;
-    if (cli_target(target, sizeof(target), "vms", vm, "/stop"))
-        free(repeat_while_stopping(&waiting, &call, &failure));
-}
-
-int cli_ask_to_stop(struct cli *cli, const char *vm)
-{
-    char target[TARGET_MAX];
-    struct api_client_call call = {.method = API_POST, .target = target};
-    struct api_client_failure failure;
-    if (!cli_target(target, sizeof(target), "vms", vm, "/stop"))
-        return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
-    enum ppn_error error = cli_request(cli, &call, NULL, &failure);
-    bool off = error == PPN_ERROR_CONFLICT && failure.failure.advice.cause == PPN_CAUSE_VM_FAILED;
-    return error == PPN_OK || off ? CLI_OK : cli_failed(cli, &failure);
-}
-
 int cli_stop_and_wait(struct cli *cli, const char *vm, json_t *body, json_t **answer)
 {
     char target[TARGET_MAX];
@@ -136,7 +106,7 @@ int cli_stop_and_wait(struct cli *cli, const char *vm, json_t *body, json_t **an
     do {
         json_decref(*answer);
         *answer = cli_call(cli, API_POST, target, json_incref(body), NULL, &code);
-        if (!is_stopping(json_object_get(*answer, "vm")))
+        if (!ppn_json_is(json_object_get(*answer, "vm"), "state", "stopping"))
             return code;
     } while (pause_for(&waiting, LAG_MS) && wait_until_off(&waiting));
 

@@ -11,12 +11,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/id.h"
-#include "base/limits.h"
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
-#include "input/name.h"
-#include "os/os_child.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
+#include "lib/input/name.h"
+#include "lib/os/os_child.h"
 
 enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512 };
 enum { OUTPUT_LINE_MAX = 2048, OUTPUT_MIB_MAX = 4, EXIT_NOT_STARTED = 127, EXIT_SSH = 255 };
@@ -58,9 +58,8 @@ struct output {
 
 /* The indentation distinguishes the guest's output from PPN's. ssh ends its own lines with CR
  * LF. */
-static void show_error(void *context, char *line)
+static void show_error(void *, char *line)
 {
-    (void)context;
     for (char *blank; (blank = strpbrk(line, "\t\r")) != NULL;)
         *blank = ' ';
     cli_clean(line);
@@ -211,12 +210,11 @@ bool cli_ssh_path_fits(const struct cli *cli, const char *path, const char *also
 
 bool cli_ssh_own_program(const struct cli *cli, char program[static PATH_MAX])
 {
-    ssize_t size = readlink("/proc/self/exe", program, PATH_MAX - 1);
-    if (size <= 0) {
+    memset(program, 0, PATH_MAX);
+    if (readlink("/proc/self/exe", program, PATH_MAX - 1) <= 0) {
         (void)cli_ssh_error(cli, "/proc/self/exe");
         return false;
     }
-    program[size] = '\0';
     return cli_ssh_path_fits(cli, program, "");
 }
 
@@ -281,7 +279,7 @@ static int login_target(struct cli *cli, const char *vm, char target[static TARG
     struct api_client_failure missing = {0};
     const char *dot = strchr(vm, '.'), *found = dot == NULL ? vm : NULL;
     int code = CLI_OK;
-    json_t *answer = dot != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    json_auto_t *answer = dot != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
     const json_t *vms = json_object_get(answer, "vms");
     for (size_t i = 0; found == NULL && i < json_array_size(vms); i++) {
         const json_t *one = json_array_get(vms, i);
@@ -294,7 +292,6 @@ static int login_target(struct cli *cli, const char *vm, char target[static TARG
         (void)ppn_fail(&missing.failure, PPN_ERROR_NOT_FOUND, "there is no VM %s; see ppn ls", vm);
         code = cli_failed(cli, &missing);
     }
-    json_decref(answer);
     return code;
 }
 
@@ -350,7 +347,7 @@ int cli_ssh_prepare(struct cli *cli, const char *folder, const char *vm, const c
     json_t *body = login_request(cli, folder);
     if (body == NULL)
         return CLI_FAILED;
-    json_t *login = cli_call(cli, API_POST, target, body, NULL, &code);
+    json_auto_t *login = cli_call(cli, API_POST, target, body, NULL, &code);
     if (login == NULL)
         return code;
     if (!is_valid(login)) {
@@ -362,7 +359,6 @@ int cli_ssh_prepare(struct cli *cli, const char *folder, const char *vm, const c
                !save_config(cli, folder, hosts, program, login)) {
         code = cli_ssh_error(cli, folder);
     }
-    json_decref(login);
     return code;
 }
 

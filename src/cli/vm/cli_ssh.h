@@ -8,8 +8,8 @@
 
 #include <limits.h>
 
-#include "base/name.h"
 #include "cli/common/cli.h"
+#include "lib/base/name.h"
 
 enum {
     CLI_SSH_VM_MAX = 2 * (PPN_NAME_MAX + 1), /* "VM.NODE" with its NUL */

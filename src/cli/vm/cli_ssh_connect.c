@@ -10,8 +10,8 @@
 #include "cli/common/cli_device.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
 
 enum {
     TARGET_MAX = 512,

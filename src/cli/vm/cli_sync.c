@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/cli_sync.h"
 
-#include <string.h>
 #include <time.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
 
 /* A VM remains degraded while the retry that recovers it is running, so the wait tolerates that
  * state for a while. */
@@ -12,7 +11,7 @@ enum { POLL_MS = 100, PROBLEM_TIMEOUT_MS = 60 * 1000 };
 
 bool cli_sync_is(const json_t *vm, const char *state)
 {
-    return strcmp(cli_text(vm, "sync_state"), state) == 0;
+    return ppn_json_is(vm, "sync_state", state);
 }
 
 enum cli_colour cli_sync_colour(const json_t *vm)

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/cli_tags.h"
 
-#include "base/json.h"
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_print.h"
+#include "lib/base/json.h"
 
 const char *cli_tags_text(const json_t *tags, char text[static PPN_TAGS_TEXT_MAX + 1])
 {

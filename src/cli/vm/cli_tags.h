@@ -3,8 +3,8 @@
 
 /* Tags on the command line, and the labels that people mistake for them. */
 
-#include "base/tags.h"
 #include "cli/common/cli.h"
+#include "lib/model/tags.h"
 
 /* An option that adds a tag, or several with commas between them, to this array of cli->body. */
 #define CLI_TAGS(name) .take = cli_tags_take, .key = (name)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/cli_voters.h"
 
-#include <string.h>
 #include <time.h>
 
 #include "cli/vm/cli_sync.h"
@@ -29,10 +28,9 @@ void cli_voters_show(const struct cli *cli, const json_t *vm)
 static bool three_are_alive(struct cli *cli)
 {
     size_t alive = 0;
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        alive += strcmp(cli_text(json_array_get(nodes, i), "state"), "alive") == 0;
-    json_decref(nodes);
+        alive += ppn_json_is(json_array_get(nodes, i), "state", "alive");
     return alive >= 3;
 }
 
@@ -41,7 +39,7 @@ static bool may_get_voters(struct cli *cli, const json_t *vm)
     if (cli_sync_is(vm, "in-step") && !cli_flag(vm, "sync_witnessed"))
         return three_are_alive(cli);
     return cli_flag(vm, "restart_elsewhere") && !cli_flag(vm, "has_keepers") &&
-           strcmp(cli_text(vm, "state"), "running") == 0;
+           ppn_json_is(vm, "state", "running");
 }
 
 void cli_voters_wait(struct cli *cli, json_t **vm)

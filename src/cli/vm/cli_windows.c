@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/cli_windows.h"
 
-#include <string.h>
-
 #include "cli/common/cli_print.h"
 
 #define VIRTIO(stage)                                                                              \
@@ -41,7 +39,7 @@ const struct cli_option cli_windows_change_options[] = {
 
 static bool has_stage(const json_t *object, const char *stage)
 {
-    return strcmp(cli_text(object, "virtio"), stage) == 0;
+    return ppn_json_is(object, "virtio", stage);
 }
 
 void cli_virtio_choose_stage(struct cli *cli, const char *typed, json_t *body)
@@ -57,18 +55,14 @@ static bool is_pending(const json_t *vm, const char *key)
     return json_object_get(json_object_get(vm, "pending"), key) != NULL;
 }
 
-static bool is_stopped(const json_t *vm)
-{
-    return strcmp(cli_text(vm, "state"), "stopped") == 0;
-}
-
 static void advise_first_stage(const json_t *vm)
 {
     const char *name = cli_text(vm, "name");
 
     (void)fputs("Step 1 of 2: the VM keeps its devices, and gets an empty virtio disk.\n", stderr);
-    if (is_stopped(vm) || is_pending(vm, "virtio"))
-        (void)fprintf(stderr, "- Run: ppn %s %s\n", is_stopped(vm) ? "start" : "restart", name);
+    if (ppn_json_is(vm, "state", "stopped") || is_pending(vm, "virtio"))
+        (void)fprintf(stderr, "- Run: ppn %s %s\n",
+                      ppn_json_is(vm, "state", "stopped") ? "start" : "restart", name);
     if (cli_text(vm, "iso2")[0] == '\0')
         (void)fprintf(stderr, "- Insert the drivers: ppn change %s --iso2 virtio-win.iso\n", name);
     (void)fprintf(stderr,
@@ -83,12 +77,12 @@ static void advise_second_stage(const json_t *vm)
 {
     const char *name = cli_text(vm, "name");
 
-    if (is_stopped(vm) || is_pending(vm, "virtio"))
+    if (ppn_json_is(vm, "state", "stopped") || is_pending(vm, "virtio"))
         (void)fprintf(stderr,
                       "Step 2 of 2: to boot with virtio disks and network, run: ppn %s %s\n"
                       "Windows will see new network adapters, so enter any static IP addresses "
                       "again.\n",
-                      is_stopped(vm) ? "start" : "restart", name);
+                      ppn_json_is(vm, "state", "stopped") ? "start" : "restart", name);
     (void)fprintf(stderr, "If Windows does not boot, run: ppn change %s --no-virtio\n", name);
 }
 

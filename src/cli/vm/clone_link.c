@@ -4,15 +4,13 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/name.h"
 #include "cli/common/cli_print.h"
-#include "cli/vm/cli_fields.h"
-#include "os/os_child.h"
+#include "lib/base/name.h"
+#include "lib/os/os_child.h"
 
 enum {
     PAUSE_MS = 500,
@@ -178,8 +176,8 @@ void clone_wait_listed(struct cli *cli, const json_t *task)
         const json_t *vms = json_object_get(answer, "vms");
         for (size_t i = 0; i < json_array_size(vms); i++) {
             const json_t *vm = json_array_get(vms, i);
-            listed |= strcmp(cli_text(vm, "id"), cli_text(made, "id")) == 0 &&
-                      strcmp(cli_text(vm, "state"), cli_text(made, "state")) == 0 &&
+            listed |= ppn_json_is(vm, "id", cli_text(made, "id")) &&
+                      ppn_json_is(vm, "state", cli_text(made, "state")) &&
                       cli_text(vm, "task")[0] == '\0';
         }
         json_decref(answer);

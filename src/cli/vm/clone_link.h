@@ -5,8 +5,8 @@
 
 #include <sys/types.h>
 
-#include "base/id.h"
 #include "cli/common/cli_task.h"
+#include "lib/base/id.h"
 #include "vm/json/vm_manifest.h"
 
 /* Access to the files of a clone task on its node (/v1/tasks/ID/files). */

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_change.h"
 #include "cli/vm/cli_usb_devices.h"
+#include "lib/base/json.h"
 
 static const char *state_text(const json_t *vm, const json_t *device)
 {
@@ -17,7 +17,7 @@ static const char *state_text(const json_t *vm, const json_t *device)
         {"elsewhere", "attached again when the VM is back there"},
         {"needs-restart", "waits for ppn restart; a reboot inside the guest is not enough"}};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-        if (strcmp(cli_text(device, "state"), texts[i][0]) == 0)
+        if (ppn_json_is(device, "state", texts[i][0]))
             return texts[i][1];
     return cli_text(vm, "usb_note");
 }

@@ -3,8 +3,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "admission/member_name.h"
-#include "base/vm_fields.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
@@ -15,7 +13,9 @@
 #include "cli/vm/cli_iso.h"
 #include "cli/vm/cli_tags.h"
 #include "cli/vm/cli_windows.h"
-#include "input/name.h"
+#include "lib/input/name.h"
+#include "lib/model/vm_fields.h"
+#include "pool/admission/member_name.h"
 
 /* ppn change, and its short forms ppn resize, ppn rename and ppn eject. */
 
@@ -128,7 +128,7 @@ static void print_advice(const json_t *body, const json_t *vm)
                       "hostnamectl set-hostname %s\n",
                       name);
     if (json_object_get(body, "required_node") != NULL && required[0] != '\0' &&
-        strcmp(required, cli_text(vm, "node")) != 0)
+        !ppn_json_is(vm, "node", required))
         (void)fprintf(stderr, "It stays on %s until you run: ppn move %s %s\n",
                       cli_text(vm, "node"), name, required);
 }
@@ -263,7 +263,7 @@ static bool names_only_a_machine(struct cli *cli, const char *typed)
     json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
     bool is_machine = false;
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        is_machine |= strcmp(cli_text(json_array_get(nodes, i), "name"), typed) == 0;
+        is_machine |= ppn_json_is(json_array_get(nodes, i), "name", typed);
 
     json_auto_t *vm = is_machine ? cli_vm_listed(cli, typed) : NULL;
     return is_machine && vm == NULL;

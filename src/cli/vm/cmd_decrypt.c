@@ -11,12 +11,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/vm_fields.h"
 #include "cli/image/big_file.h"
 #include "cli/image/image_stream.h"
 #include "cli/sign/cli_phrase.h"
 #include "cli/vm/decrypt_disk.h"
-#include "os/os_process.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_process.h"
 #include "vm/qemu/vm_tpm_recode.h"
 
 enum {

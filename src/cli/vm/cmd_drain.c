@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_only_copies.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
@@ -64,8 +63,8 @@ static const json_t *find_node(const json_t *answer, const char *who)
     const json_t *nodes = json_object_get(answer, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        if (strcmp(cli_text(node, "name"), who) == 0 || strcmp(cli_text(node, "id"), who) == 0 ||
-            strcmp(cli_text(node, "fingerprint"), who) == 0)
+        if (ppn_json_is(node, "name", who) || ppn_json_is(node, "id", who) ||
+            ppn_json_is(node, "fingerprint", who))
             return node;
     }
     return NULL;
@@ -95,7 +94,7 @@ static int make_preview(struct cli *cli, const char *who, struct preview *previe
     }
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        if (strcmp(cli_text(vm, "node_id"), cli_text(node, "id")) != 0)
+        if (!ppn_json_is(vm, "node_id", cli_text(node, "id")))
             continue;
         preview->encrypted |= cli_flag(vm, "encrypted");
         if (!preview->reboots || runs(vm))
@@ -151,7 +150,7 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
 static void warn_of_phrase(struct cli *cli, const char *who)
 {
     json_auto_t *state = cli_fetch(cli, "/v1/encryption");
-    if (strcmp(cli_text(find_node(state, who), "opens"), "paper") == 0)
+    if (ppn_json_is(find_node(state, who), "opens", "paper"))
         (void)fputs("No other machine can help it to unlock encrypted VMs. After the reboot, they "
                     "will wait for the recovery phrase.\n",
                     stderr);

@@ -19,7 +19,7 @@ static int ask(struct cli *cli, const char *vm, bool new_key, bool sealed)
     json_auto_t *plan = cli_call(cli, API_GET, target, NULL, NULL, &code);
     if (plan == NULL)
         return code;
-    bool runs = json_is_true(json_object_get(plan, "runs"));
+    bool runs = cli_flag(plan, "runs");
     char needed[CLI_TEXT_MAX];
     cli_size_text((uint64_t)cli_number(plan, "needed_bytes", 0), needed);
     return cli_confirm(cli, false,
@@ -47,9 +47,8 @@ static int run_encrypt(struct cli *cli)
     int code = task.yes ? CLI_OK : ask(cli, cli->args[0], new_key, sealed);
     if (code != CLI_OK)
         return code;
-    /* An older node refuses fields that it does not know, so fields that are false are left out. */
-    json_t *body = json_pack("{s:I, s:o*, s:o*}", "grace_seconds", (json_int_t)seconds, "new_key",
-                             new_key ? json_true() : NULL, "sealed", sealed ? json_true() : NULL);
+    json_t *body = json_pack("{s:I, s:b, s:b}", "grace_seconds", (json_int_t)seconds, "new_key",
+                             new_key, "sealed", sealed);
     return cli_task_run_on(cli, &task, cli->args[0], "encrypt", body, NULL);
 }
 

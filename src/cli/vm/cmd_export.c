@@ -10,7 +10,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/vm/clone_link.h"
 #include "cli/vm/export_file.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum { BLOCK = EXPORT_BLOCK, FLUSH_BYTES = 32 * 1024 * 1024, HEADERS_BYTES = VM_MANIFEST_TEXT_MAX };
 

@@ -5,8 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
-#include "base/number.h"
 #include "cli/common/cli_request.h"
 #include "cli/image/disk_snapshots.h"
 #include "cli/image/disk_unpack.h"
@@ -19,7 +17,9 @@
 #include "cli/vm/import_file.h"
 #include "cli/vm/import_review.h"
 #include "cli/vm/import_stdin.h"
-#include "os/os_file.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/number.h"
+#include "lib/os/os_file.h"
 #include "vm/core/vm.h"
 
 struct import {

@@ -8,9 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/slice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_given_text.h"
+#include "lib/base/slice.h"
 
 enum {
     TARGET_MAX = 512,

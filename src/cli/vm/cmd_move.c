@@ -28,10 +28,9 @@ static int begin(struct cli *cli, const struct move_options *move_options, const
         return code;
     /* The VM moves to the node in the plan, and is restarted only if the plan includes a
      * restart. */
-    json_t *body = json_pack("{ss sb sb}", "node", cli_text(plan, "to"), "restart",
-                             move_options->restart, "allow_restart", restarts);
-    if (cli_flag(plan, "loses_usb")) /* an older daemon refuses the field */
-        (void)json_object_set_new(body, "allow_usb_loss", json_true());
+    json_t *body =
+        json_pack("{ss sb sb sb}", "node", cli_text(plan, "to"), "restart", move_options->restart,
+                  "allow_restart", restarts, "allow_usb_loss", cli_flag(plan, "loses_usb"));
     if (move_options->accept_damage)
         (void)json_object_set_new(body, "accept_damage", json_true());
     return cli_task_run(cli, &move_options->task, target, body, NULL);

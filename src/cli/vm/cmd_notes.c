@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "change/core/notes.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_given_text.h"
+#include "services/change/core/notes.h"
 
 enum { TARGET_MAX = 512 };
 

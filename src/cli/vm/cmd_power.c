@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/features.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_shutdown.h"
@@ -82,9 +81,8 @@ CLI_COMMAND(cli_stop, "stop", "VM... [--wait] [--grace TIME]", "Shuts VMs down c
             .run = run_stop, .options = stop_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn stop web\n");
 
-static int kill_one(struct cli *cli, const char *vm, void *context)
+static int kill_one(struct cli *cli, const char *vm, void *)
 {
-    (void)context;
     return post(cli, vm, "/kill", NULL);
 }
 
@@ -120,20 +118,18 @@ CLI_COMMAND(
             "machine is off, because the VM may otherwise already be running there.",
     .examples = "ppn thaw web\n");
 
-static int start_one(struct cli *cli, const char *vm, void *context)
+static int start_one(struct cli *cli, const char *vm, void *)
 {
     json_t *answer;
-    (void)context;
     int code = cli_start_when_off(cli, vm, &answer);
     return print_state(cli, vm, code, answer);
 }
 
 static bool accept_damage;
 
-static int start_anyway(struct cli *cli, const char *vm, void *context)
+static int start_anyway(struct cli *cli, const char *vm, void *)
 {
     const struct cli_task options = {0};
-    (void)context;
 
     int code = cli_confirm(cli, yes,
                            "This discards the parts of the disk of %.64s that cannot be repaired, "
@@ -157,26 +153,10 @@ CLI_COMMAND(cli_start, "start", "VM... [--accept-damage] [--yes]", "Starts stopp
             .run = run_start, .options = start_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn start web\n");
 
-static bool host_has_tasks(struct cli *cli, const char *name)
-{
-    json_auto_t *vms = cli_fetch_list(cli, "/v1/vms");
-    bool has = false;
-    for (size_t i = 0; i < json_array_size(vms) && !has; i++) {
-        const json_t *vm = json_array_get(vms, i);
-        has = cli_vm_meant(vm, name) && cli_host_has(cli, vm, PPN_FEATURE_VM_CHANGES);
-    }
-    return has;
-}
-
-/* If the VM's node is too old for tasks, this program stops and starts the VM itself. */
 static int restart_one(struct cli *cli, const char *vm, void *context)
 {
     const struct cli_task *options = context;
     json_auto_t *task = NULL;
-    if (!options->detach && !host_has_tasks(cli, vm)) {
-        int code = cli_ask_to_stop(cli, vm);
-        return code != CLI_OK ? code : start_one(cli, vm, NULL);
-    }
     int code = cli_task_run_on(cli, options, vm, "restart", NULL, &task);
     const json_t *result = json_object_get(task, "result");
     json_t *started = json_object_get(result, "vm");

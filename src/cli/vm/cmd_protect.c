@@ -4,14 +4,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/advice_json.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "cli/common/cli_older.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_sync.h"
 #include "cli/vm/cli_voters.h"
-#include "input/name.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
+#include "lib/input/name.h"
 
 enum {
     TARGET_MAX = 512,
@@ -30,8 +29,15 @@ static bool has_arrived(const json_t *vm, const json_t *changed, int64_t asked_u
     return cli_number(vm, "revision", 0) >= cli_number(changed, "revision", 0) &&
            cli_number(vm, "copy_unix_ms", 0) + cli_number(vm, "clock_lead_ms", 0) >=
                asked_unix_ms &&
-           (named[0] == '\0' || strcmp(named, cli_text(vm, "copy_node")) == 0 ||
-            strcmp(named, cli_text(vm, "node")) == 0);
+           (named[0] == '\0' || ppn_json_is(vm, "copy_node", named) ||
+            ppn_json_is(vm, "node", named));
+}
+
+/* Whether the replica's machine could not start the VM, or not as the VM requires. */
+static bool replica_cannot_start(const json_t *vm)
+{
+    enum ppn_cause cause = ppn_advice_read(json_object_get(vm, "copy_note_advice")).cause;
+    return cause == PPN_CAUSE_COPY_CANNOT_START || cause == PPN_CAUSE_COPY_UNSUITED;
 }
 
 /* Describes why the replica makes no progress, or returns "" if it is making progress. */
@@ -39,12 +45,12 @@ static const char *problem_of(const json_t *vm)
 {
     if (vm == NULL)
         return "this machine no longer lists it";
-    if (strcmp(cli_text(vm, "state"), "lost") == 0)
+    if (ppn_json_is(vm, "state", "lost"))
         return "its machine does not answer";
-    if (strcmp(cli_text(vm, "copy"), "off") == 0)
+    if (ppn_json_is(vm, "copy", "off"))
         return "its replication was turned off";
     /* Keep waiting if the note only says that the replica's machine could not start the VM. */
-    return cli_replica_cannot_start(vm) ? "" : cli_text(vm, "copy_note");
+    return replica_cannot_start(vm) ? "" : cli_text(vm, "copy_note");
 }
 
 static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
@@ -65,13 +71,13 @@ static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
 
 static void show_progress(struct cli_progress *progress, const json_t *vm)
 {
-    const char *cause = cli_replica_cannot_start(vm) ? "" : cli_protect_cause(vm);
+    const char *cause = replica_cannot_start(vm) ? "" : cli_protect_cause(vm);
     char left[CLI_TEXT_MAX];
     cli_protect_time_left(vm, left);
 
     if (cause[0] != '\0')
         cli_progress_show(progress, -1, "waiting for the replica: %s", cause);
-    else if (strcmp(cli_text(vm, "copy_state"), "first") == 0)
+    else if (ppn_json_is(vm, "copy_state", "first"))
         cli_progress_show(progress, -1, "copying %s to %s%s; Ctrl-C only stops waiting",
                           cli_text(vm, "name"), cli_text(vm, "copy_node"), left);
 }
@@ -114,7 +120,7 @@ static int wait_until_in_step(struct cli *cli, const char *target, const json_t 
 {
     int code = CLI_OK;
     bool measured = cli_number(changed, "sync_flush_us", 0) != 0 &&
-                    strcmp(cli_text(changed, "copy_node"), cli_text(*vm, "copy_node")) == 0;
+                    ppn_json_is(changed, "copy_node", cli_text(*vm, "copy_node"));
     if (measured)
         return cli_sync_wait(cli, vm);
     json_auto_t *answer =
@@ -144,7 +150,7 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
         return code;
     const json_t *changed = json_object_get(answer, "vm");
     json_auto_t *vm = json_incref(json_object_get(answer, "vm"));
-    bool off = strcmp(cli_text(vm, "copy"), "off") == 0;
+    bool off = ppn_json_is(vm, "copy", "off");
     json_t *warning = waits && !off ? NULL : json_object_get(answer, "copy_warning");
     if (warning != NULL && !cli->json)
         cli_copy_warning(answer);
@@ -178,7 +184,7 @@ static bool no_wait;
 
 static int cmd_protect(struct cli *cli)
 {
-    if (strcmp(cli_text(cli->body, "copy"), "off") == 0)
+    if (ppn_json_is(cli->body, "copy", "off"))
         (void)json_object_set_new(cli->body, "restart_elsewhere", json_false());
     return protect(cli, cli->args[0], cli->body, !no_wait && !only_ends_sync(cli->body));
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
@@ -98,7 +98,7 @@ void cli_publish_report(struct cli *cli, const char *vm, const json_t *port)
     cli_warn_leased_signer(cli);
 }
 
-/* "replace" is sent only after a refusal, because an older node does not know the field. */
+/* "replace" is sent only after a refusal, because 0.6.0 does not know the field. */
 int cli_publish(struct cli *cli, const char *vm, json_t *body, bool yes)
 {
     char target[TARGET_MAX], *text = NULL;

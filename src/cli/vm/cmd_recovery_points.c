@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: ISC
 /* ppn recovery-points. */
 
-#include <string.h>
-
-#include "base/json.h"
-#include "base/step.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
+#include "lib/base/json.h"
+#include "lib/base/step.h"
 
 enum { TARGET_MAX = 512 };
 
@@ -125,7 +123,7 @@ static int keep_current(struct cli *cli, const char *target)
 
     for (size_t i = 0; code == CLI_OK && i < json_array_size(entries); i++) {
         const json_t *entry = json_array_get(entries, i);
-        if (strcmp(cli_text(entry, "rewound_vm"), cli_text(points, "vm_id")) == 0) {
+        if (ppn_json_is(entry, "rewound_vm", cli_text(points, "vm_id"))) {
             code = unpin(cli, entry);
             found++;
         }

@@ -4,11 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/advice_json.h"
-#include "base/disk.h"
-#include "base/features.h"
-#include "base/json.h"
-#include "base/limits.h"
+#include "lib/base/advice_json.h"
+#include "lib/model/disk.h"
+#include "lib/base/json.h"
+#include "lib/base/limits.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
@@ -140,7 +139,7 @@ static void tell_way_in(const struct run_request *ask, const json_t *vm)
         (void)fprintf(stderr, "Log in: ppn %s %s\n", network ? "ssh" : "console", name);
 }
 
-static void tell_disk(struct cli *cli, const struct run_request *ask, const json_t *vm)
+static void tell_disk(const struct run_request *ask, const json_t *vm)
 {
     char size[CLI_TEXT_MAX], usual[CLI_TEXT_MAX];
     uint64_t bytes = (uint64_t)cli_number(vm, "disk_bytes", 0);
@@ -154,27 +153,18 @@ static void tell_disk(struct cli *cli, const struct run_request *ask, const json
     if (asked != 0 || bytes == 0 || bytes >= PPN_DISK_DEFAULT_BYTES)
         return;
     cli_size_text(PPN_DISK_DEFAULT_BYTES, usual);
-    bool old = !cli_host_has(cli, vm, PPN_FEATURE_DEFAULT_DISK);
-    (void)fprintf(
-        stderr, "Its disk has %s, not the usual %s: %s %s. --disk chooses the size of a new VM.\n",
-        size, usual, cli_text(vm, "node"),
-        old ? "has an older version of PPN" : "is short of disk space");
+    (void)fprintf(stderr,
+                  "Its disk has %s, not the usual %s: %s is short of disk space. --disk chooses "
+                  "the size of a new VM.\n",
+                  size, usual, cli_text(vm, "node"));
 }
 
 /* --wait-ready promises a guest that is set up. */
 static int check_guest(struct cli *cli, const struct run_request *ask, const json_t *vm)
 {
     struct api_client_failure failure = {0};
-    if (!ask->wait_ready)
+    if (!ask->wait_ready || cli_text(vm, "problem")[0] == '\0')
         return CLI_OK;
-    if (cli_text(vm, "problem")[0] == '\0') {
-        if (!cli_host_has(cli, vm, PPN_FEATURE_GUEST_PROBLEMS))
-            (void)fprintf(stderr,
-                          "%s has an older version of PPN, and cannot %s. See ppn logs %s\n",
-                          cli_text(vm, "node"), ppn_feature_text(PPN_FEATURE_GUEST_PROBLEMS),
-                          cli_text(vm, "name"));
-        return CLI_OK;
-    }
     (void)ppn_fail(&failure.failure, PPN_ERROR_CONFLICT, "%s runs, but %s", cli_text(vm, "name"),
                    cli_text(vm, "problem"));
     return cli_failed(cli, &failure);
@@ -253,7 +243,7 @@ static int run(struct cli *cli, struct run_request *ask, json_t **made)
     if (error == PPN_OK) {
         if (!cli->json)
             tell_vm(cli, running.vm);
-        tell_disk(cli, ask, running.vm);
+        tell_disk(ask, running.vm);
         if (!cli->json)
             cli_protect_tell_new(cli, ask->body, running.vm);
         int code = publish(cli, ask, running.vm);
@@ -280,25 +270,6 @@ static int run(struct cli *cli, struct run_request *ask, json_t **made)
                       "The VM may still start. To retry without creating a second VM, repeat the "
                       "command with --request-id %s\n",
                       ask->id);
-    return code;
-}
-
-/* An older daemon only says that it does not know a field, and it does so after the pull. */
-static int check_firmware(struct cli *cli, const struct run_request *ask)
-{
-    struct api_client_failure old = {0};
-    const char *firmware = cli_text(ask->body, "firmware");
-    int code = CLI_OK;
-    if (firmware[0] == '\0')
-        return CLI_OK;
-    json_auto_t *status = cli_call(cli, API_GET, "/v1/status", NULL, NULL, &code);
-    if (status != NULL && !cli_node_has(cli, cli_text(status, "id"), PPN_FEATURE_UEFI)) {
-        (void)ppn_fail(&old.failure, PPN_ERROR_UNSUPPORTED,
-                       "--%s: %s runs an older version of PPN, which cannot choose the firmware. "
-                       "Upgrade it: see /usr/share/doc/ppn/manual/upgrade.md",
-                       firmware, cli_text(status, "name"));
-        code = cli_failed(cli, &old);
-    }
     return code;
 }
 
@@ -339,30 +310,19 @@ static int pull_if_missing(struct cli *cli, const struct run_request *ask)
     return code == CLI_OK ? cli_image_pull_aside(cli, image) : code;
 }
 
-/* Some systems do not boot on the CPU that the pool's oldest machine allows. While a node is too old
- * for CPU types, each VM gets the CPU of its machine anyway. */
-static void default_cpu_type(struct cli *cli, json_t *body)
+/* Some systems do not boot on the CPU that the pool's oldest machine allows. */
+static void default_cpu_type(json_t *body)
 {
     json_auto_t *catalog = cli_catalog_load(NULL);
     json_t *type = json_object_get(cli_catalog_find(catalog, cli_text(body, "image")), "cpu_type");
-    bool wanted = type != NULL && json_object_get(body, "cpu_type") == NULL;
-    json_auto_t *nodes = wanted ? cli_fetch_list(cli, "/v1/nodes") : NULL;
-    for (size_t i = 0; wanted && i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        wanted = json_object_get(node, "version") == NULL ||
-                 cli_node_has(cli, cli_text(node, "id"), PPN_FEATURE_CPU_TYPES);
-    }
-    if (wanted && nodes != NULL)
+    if (type != NULL && json_object_get(body, "cpu_type") == NULL)
         (void)json_object_set(body, "cpu_type", type);
 }
 
 int run_request_send(struct cli *cli, struct run_request *ask, json_t **made)
 {
-    int code = check_firmware(cli, ask);
-    if (code != CLI_OK)
-        return code;
-    default_cpu_type(cli, ask->body);
-    code = cli_iso_add_files(cli, ask->body, ask->dry_run);
+    default_cpu_type(ask->body);
+    int code = cli_iso_add_files(cli, ask->body, ask->dry_run);
     if (code == CLI_OK && !ask->dry_run && json_object_get(ask->body, "image") != NULL)
         code = pull_if_missing(cli, ask);
     if (code != CLI_OK)

@@ -2,12 +2,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/features.h"
-#include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_scrub.h"
-#include "os/os_clock.h"
+#include "lib/base/json.h"
+#include "lib/os/os_clock.h"
 
 enum { TARGET_MAX = 512 };
 
@@ -81,22 +80,10 @@ static int scrub_node(struct cli *cli, const json_t *node, const json_t *vms)
 
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        int one =
-            strcmp(cli_text(vm, "node"), name) == 0 ? scrub_vm(cli, cli_text(vm, "id")) : CLI_OK;
+        int one = ppn_json_is(vm, "node", name) ? scrub_vm(cli, cli_text(vm, "id")) : CLI_OK;
         code = code == CLI_OK ? one : code;
     }
     return code;
-}
-
-static const char *reason_to_skip(const json_t *node)
-{
-    const char *state = cli_text(node, "state");
-
-    if (strcmp(state, "alive") != 0 && strcmp(state, "suspect") != 0)
-        return "it is offline";
-    if (!ppn_json_has(json_object_get(node, "features"), ppn_feature_name(PPN_FEATURE_SCRUB)))
-        return "its version of PPN cannot scrub";
-    return NULL;
 }
 
 static int scrub_pool(struct cli *cli)
@@ -110,9 +97,10 @@ static int scrub_pool(struct cli *cli)
     const json_t *nodes = json_object_get(members, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        const char *reason = reason_to_skip(node);
-        if (reason) {
-            (void)fprintf(stderr, "%s was skipped, because %s.\n", cli_text(node, "name"), reason);
+        const char *state = cli_text(node, "state");
+        if (strcmp(state, "alive") != 0 && strcmp(state, "suspect") != 0) {
+            (void)fprintf(stderr, "%s was skipped, because it is offline.\n",
+                          cli_text(node, "name"));
             continue;
         }
 

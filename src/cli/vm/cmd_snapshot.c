@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
+#include "lib/base/name.h"
 
 enum { TARGET_MAX = 512 };
 
@@ -91,7 +91,7 @@ CLI_COMMAND(cli_revert, "revert", "VM NAME [--grace TIME]",
 
 static void print_list(const struct cli *cli, const json_t *snapshots)
 {
-    static const char *const heads[] = {"NAME", ">AGE", "GUEST", ">DISK", "COPIED"};
+    static const char *const heads[] = {"NAME", ">AGE", "GUEST", ">DISK", "REPLICATED"};
     struct cli_table table;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = 0; i < json_array_size(snapshots); i++) {
@@ -105,8 +105,7 @@ static void print_list(const struct cli *cli, const json_t *snapshots)
         cli_cell(&table, CLI_PLAIN, "%s", age);
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(snapshot, "guest"));
         cli_cell(&table, CLI_PLAIN, "%s", size);
-        cli_cell(&table, CLI_PLAIN, "%s",
-                 json_is_true(json_object_get(snapshot, "copied")) ? "yes" : "no");
+        cli_cell(&table, CLI_PLAIN, "%s", cli_flag(snapshot, "copied") ? "yes" : "no");
     }
     cli_table_print(cli, &table, stdout);
 }

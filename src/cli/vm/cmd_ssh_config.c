@@ -8,12 +8,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_device.h"
-#include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
-#include "os/os_file.h"
+#include "lib/base/json.h"
+#include "lib/os/os_file.h"
 
 /* ppn ssh-config prints settings that name no VM, so they never get out of date. Before each login
  * to VM.ppn, ssh runs "ppn ssh-config --prepare VM.ppn". That writes a fresh certificate, the host

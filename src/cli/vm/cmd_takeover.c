@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "cli/common/cli_print.h"
@@ -203,9 +202,10 @@ static int move_on(struct cli *cli, const struct cli_task *task, json_t *vm)
         (void)fprintf(stderr, "%s is waiting on %s. To finish moving it: ppn move %s %s\n", name,
                       cli_text(vm, "node"), name, onward);
     else if (cli_flag(vm, "needs_paper"))
-        (void)fprintf(stderr,
-                      "%s needs the recovery phrase to start. On %s, run: ppn unlock --paper\n",
-                      name, onward);
+        (void)fprintf(
+            stderr,
+            "%s needs the recovery phrase to start. On %s, run: ppn unlock --recovery-phrase\n",
+            name, onward);
     return code;
 }
 
@@ -226,7 +226,7 @@ static int carry_out(struct cli *cli, const struct cli_task *task, const char *t
             one = move_on(cli, task, vm);
         code = code != CLI_OK ? code : one;
         for (size_t k = 0; k < json_array_size(planned); k++) {
-            if (strcmp(cli_text(json_array_get(planned, k), "id"), cli_text(vm, "id")) == 0)
+            if (ppn_json_is(json_array_get(planned, k), "id", cli_text(vm, "id")))
                 (void)json_array_set(planned, k, vm);
         }
     }

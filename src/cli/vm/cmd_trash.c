@@ -139,8 +139,7 @@ static int ask_to_remove(struct cli *cli, const char *name, const json_t *vm)
     return CLI_OK;
 }
 
-/* A node that shuts the guest down itself goes on if this command is interrupted. Any other would
- * pull the plug, so its guest is stopped first. */
+/* The VM's node shuts the guest down, and continues if this command is interrupted. */
 static int remove_one(struct cli *cli, const char *name)
 {
     bool off = true;
@@ -150,11 +149,8 @@ static int remove_one(struct cli *cli, const char *name)
     for (size_t i = 0; i < json_array_size(vms); i++)
         if (cli_vm_meant(json_array_get(vms, i), name) && count++ == 0)
             vm = json_array_get(vms, i);
-    bool graceful = count == 1 && cli_host_has(cli, vm, PPN_FEATURE_GRACEFUL_REMOVE);
-    if (!graceful && count > 0)
-        cli_shut_down(cli, name);
     int code = ask_to_remove(cli, name, count == 1 ? vm : NULL);
-    if (graceful && code == CLI_OK) /* the node answers before a slow guest is off */
+    if (count == 1 && code == CLI_OK) /* the node answers before a slow guest is off */
         off = cli_wait_until_off(cli, cli_text(vm, "id"));
     if (code == CLI_OK && !cli->json && off)
         (void)printf("%s removed; \"ppn trash restore %s\" brings it back within 7 days. It is "

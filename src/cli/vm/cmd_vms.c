@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_data_disks.h"
@@ -92,7 +92,7 @@ static void note_cell(struct cli_table *table, const json_t *vm)
 static void print_overview(const struct cli *cli, const json_t *vms)
 {
     static const char *const heads[] = {"NAME",  "STATE", "NODE",      "IMAGE", ">MEMORY", ">CPUS",
-                                        ">DISK", ">AGE",  "ISOLATION", "COPY",  ">USED",   "NOTE"};
+                                        ">DISK", ">AGE",  "ISOLATION", "REPLICA", ">USED", "NOTE"};
     struct cli_table table;
     json_t *vm;
     size_t index;
@@ -253,7 +253,7 @@ static void show(const struct cli *cli, const json_t *ports, const json_t *vm)
     static const char *const texts[][2] = {{"isolation", "isolation"}, {"machine", "machine_type"},
                                            {"CPU model", "cpu_model"}, {"note", "reason"},
                                            {"IPv4", "ipv4"},           {"IPv6", "ipv6"},
-                                           {"LAN card", "lan_mac"}};
+                                           {"LAN MAC", "lan_mac"}};
     cli_size_text((uint64_t)cli_number(vm, "memory_bytes", 0), memory);
     cli_size_text((uint64_t)cli_number(vm, "disk_bytes", 0), disk);
     cli_age_text(cli_now_ms() - cli_number(vm, "created_unix_ms", cli_now_ms()), age);

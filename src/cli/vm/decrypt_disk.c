@@ -7,9 +7,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/vm_fields.h"
 #include "cli/image/big_file.h"
 #include "cli/image/disk_helper.h"
+#include "lib/model/vm_fields.h"
 #include "vm/secret/vm_handover.h"
 
 enum {

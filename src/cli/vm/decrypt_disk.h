@@ -3,7 +3,7 @@
 
 #include "cli/vm/decrypt_source.h"
 #include "cli/vm/export_file.h"
-#include "encryption/keys/core/vm_key.h"
+#include "pool/keys/vm_key.h"
 
 /* Uses the confined qemu-img to write the guest's disk as an unencrypted qcow2 into the empty file,
  * starting at offset `start`. On failure it prints the reason and returns false. */

@@ -8,15 +8,14 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "image/image_qcow2.h"
-#include "image/image_qcow2_decode.h"
-#include "os/os_file.h"
+#include "lib/image/image_qcow2.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_conversion_files.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_conversion_files.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_firmware_file.h"
-#include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_redo.h"
 
 enum { PACK_BYTES_MAX = 16 * 1024 * 1024 };

@@ -10,8 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/slice.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 static int open_folder(const char *path, int flags)
 {

@@ -5,7 +5,6 @@
  * complete. Functions that return an int return 0 or an errno. */
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

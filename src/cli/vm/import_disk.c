@@ -3,11 +3,10 @@
 
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "base/vm_fields.h"
 #include "cli/image/disk_snapshots.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/model/vm_fields.h"
 #include "vm/json/vm_json.h"
 
 /* Passes on the message about one of the disks, and returns false. */
@@ -76,7 +75,7 @@ bool import_disks_lay_out(struct import_disks *disks, const struct import_plan *
 
     config.demand.disk_bytes = disks->sources[0].size;
     disks->layout = ppn_disks_layout(&config.demand);
-    if (count > 1) { /* older nodes refuse these fields */
+    if (count > 1) {
         (void)json_object_set_new(disk_options, sizes->key, vm_json_value(sizes, &config));
         (void)json_object_set_new(disk_options, offsets->key, vm_json_value(offsets, &config));
     }

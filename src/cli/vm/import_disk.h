@@ -4,11 +4,11 @@
 /* The part of `ppn import` for a disk that is not a PPN export. A confined qemu-img reads one
  * window of the disk at a time into memory, so no disk space is needed for a converted file. */
 
-#include "base/disk_layout.h"
 #include "cli/image/disk_convert.h"
 #include "cli/image/import_plan.h"
 #include "cli/vm/clone_link.h"
-#include "image/image_boot.h"
+#include "lib/image/image_boot.h"
+#include "lib/model/disk_layout.h"
 
 struct import_disks {
     /* the work of the entire import, which receives the last message of any disk */

@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/vm_fields.h"
 #include "cli/image/disk_helper.h"
-#include "image/image_format.h"
-#include "image/image_qcow2.h"
-#include "image/image_qcow2_decode.h"
-#include "os/os_file.h"
-#include "unpack/scratch_file.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_qcow2.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_file.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { MANIFEST = VM_MANIFEST_FILES, MEMBERS };
 enum { READ_BYTES = 256 * 1024, QCOW2_VERSION = 3 };

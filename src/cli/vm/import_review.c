@@ -3,8 +3,8 @@
 
 #include <unistd.h>
 
-#include "base/disk_layout.h"
 #include "cli/common/cli_print.h"
+#include "lib/model/disk_layout.h"
 #include "vm/json/vm_manifest.h"
 
 enum { LABEL_WIDTH = 12, FATE_WIDTH = 9, ANSWER_MAX = 16 };

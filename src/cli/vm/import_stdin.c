@@ -8,7 +8,7 @@
 
 #include "cli/image/big_file.h"
 #include "cli/image/disk_work.h"
-#include "unpack/scratch_file.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { BLOCK_BYTES = 1024 * 1024 };
 

@@ -3,10 +3,10 @@
 
 #include <fnmatch.h>
 
-#include "base/json.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_tags.h"
-#include "input/name.h"
+#include "lib/base/json.h"
+#include "lib/input/name.h"
 
 /* Collects the values of a repeated option in an array of cli->body. */
 static int take_choice(const struct cli_arg *arg)

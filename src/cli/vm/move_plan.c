@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: ISC
 #include "cli/vm/move_plan.h"
 
-#include <string.h>
-
 #include "cli/common/cli_print.h"
 
 enum { SENTENCE_MAX = 2048 };
 
 bool cli_plan_is(const json_t *plan, const char *way)
 {
-    return strcmp(cli_text(plan, "way"), way) == 0;
+    return ppn_json_is(plan, "way", way);
 }
 
 static void print_note(FILE *out, const char *note)

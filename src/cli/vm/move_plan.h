@@ -4,7 +4,6 @@
 /* The plan of a move, as the API gives it. */
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 /* `way` is "live", "restart" or "stopped". */

@@ -14,7 +14,7 @@ const json_t *run_find_image(const json_t *images, const char *name)
     size_t size = strlen(name);
     for (size_t i = 0; i < json_array_size(images); i++) {
         const json_t *image = json_array_get(images, i);
-        if (strcmp(cli_text(image, "name"), name) == 0 ||
+        if (ppn_json_is(image, "name", name) ||
             (size >= IMAGE_DIGITS_MIN && cli_flag(image, "here") &&
              strncmp(cli_text(image, "sha256"), name, size) == 0))
             return image;
@@ -24,11 +24,10 @@ const json_t *run_find_image(const json_t *images, const char *name)
 
 static void explain_image(struct cli *cli, const char *name)
 {
-    json_t *images = cli_fetch_list(cli, "/v1/images");
+    json_auto_t *images = cli_fetch_list(cli, "/v1/images");
     if (images != NULL && run_find_image(images, name) == NULL)
         (void)fprintf(stderr, "No member that answers has an image %s: \"ppn run\" would %s\n",
                       name, cli_image_can_pull(name) ? "pull it first" : "fail. See ppn image ls");
-    json_decref(images);
 }
 
 static void explain_details(struct cli *cli, const struct run_request *ask, unsigned fitting,
@@ -63,7 +62,7 @@ int run_explain(struct cli *cli, struct run_request *ask)
     {
         bool fits = cli_flag(row, "fits");
         fitting += fits;
-        named = named || strcmp(cli_text(row, "node"), name) == 0;
+        named = named || ppn_json_is(row, "node", name);
         if (fits) {
             cli_cell(&table, CLI_GREEN, "%lld", (long long)cli_number(row, "rank", 0));
             cli_cell(&table, CLI_BOLD, "%s", cli_text(row, "node"));

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
-#include "base/name.h"
 #include "cli/image/disk_text.h"
 #include "cli/image/http.h"
 #include "cli/image/pull.h"
@@ -17,7 +15,8 @@
 #include "cli/vm/cli_publish.h"
 #include "cli/vm/cli_tags.h"
 #include "cli/vm/cli_windows.h"
-#include "input/name.h"
+#include "lib/base/name.h"
+#include "lib/input/name.h"
 
 static struct run_request given;
 
@@ -98,7 +97,7 @@ const struct cli_option run_request_options[] = {
     {"--user NAME", "user account to create (default: ppn)", CLI_FIELD("user")},
     {"--password", "prompt for a password for logging in on the console", .flag = &given.password},
     {"--user-data FILE", "read cloud-init user data from FILE (- for standard input)",
-     .take = take_user_data, .alias = "cloud-init"},
+     .take = take_user_data},
     {"--node NODE", "run the VM only on NODE", .take = take_node, .key = "node"},
     {"--label K=V", "run the VM only on machines with this label (repeatable)",
      CLI_FIELD("labels")},
@@ -156,13 +155,11 @@ const struct cli_option run_request_options[] = {
      CLI_FIELD("windows")},
     {"--no-tpm", "with --windows: do not add a TPM", .key = "tpm", .json = "false"},
     {.include = cli_windows_run_options},
-    {"--no-replica", "do not keep a replica on a second machine (older name: --no-copy)",
-     .alias = "no-copy", CLI_COPY_FIELD("copy"), .json = "\"off\""},
-    {"--replica-on NODE", "keep the replica on NODE (older name: --copy-on)", .alias = "copy-on",
-     CLI_COPY_FIELD("copy_on")},
-    {"--replica-every TIME",
-     "time between replica updates; see ppn help protect (older name: --copy-every)",
-     .alias = "copy-every", CLI_COPY_FIELD("copy_every_s")},
+    {"--no-replica", "do not keep a replica on a second machine", CLI_COPY_FIELD("copy"),
+     .json = "\"off\""},
+    {"--replica-on NODE", "keep the replica on NODE", CLI_COPY_FIELD("copy_on")},
+    {"--replica-every TIME", "time between replica updates; see ppn help protect",
+     CLI_COPY_FIELD("copy_every_s")},
     {"--restart-elsewhere",
      "fail over automatically: start the VM from its replica if its machine fails",
      CLI_COPY_FIELD("restart_elsewhere"), .json = "true"},

@@ -3,8 +3,8 @@
 
 /* The options of ppn run and ppn explain, collected as the JSON body of their request. */
 
-#include "base/id.h"
 #include "cli/common/cli.h"
+#include "lib/base/id.h"
 
 struct run_request {
     json_t *body, *keys, *ports;

@@ -7,7 +7,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_guest_files.h"
-#include "os/os_process.h"
+#include "lib/os/os_process.h"
 
 /* A VM that is created in the web UI gets the same SSH keys as one created with ppn run. */
 static void pass_keys(void)

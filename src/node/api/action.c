@@ -6,8 +6,9 @@
 
 #include "node/api/find.h"
 #include "node/api/remote.h"
+#include "node/pool/too_old.h"
 #include "node/vms/moved.h"
-#include "vm/host/vm_keys.h"
+#include "vm/host/state/vm_keys.h"
 
 enum { KEY_POLL_MS = 50 };
 
@@ -21,8 +22,10 @@ enum ppn_error node_check_features(const struct node_pool *pool, const struct pp
 {
     struct ppn_profile profile;
     char scratch[PPN_FINGERPRINT_TEXT];
-    if (features == 0 || ppn_node_id_equal(member, &pool->identity.id))
+    if (ppn_node_id_equal(member, &pool->identity.id))
         return PPN_OK;
+    if (node_check_release(pool, member, failure) != PPN_OK)
+        return PPN_ERROR_UNSUPPORTED;
     const char *name = node_member_name(pool, member, scratch);
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail_with(
@@ -59,14 +62,16 @@ bool node_call_changes_this_machine(const struct node_call *call, ppn_feature_se
         api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
                        "only machines with the `operate` permission may do that on %s; see {next}",
                        pool->name);
-    else if (!here)
+    else if (here)
+        return true;
+    else if (features != 0)
         node_call_forward(call, &member.id, features);
     else
-        return true;
+        node_remote_forward(call->flows->remote, call->request, &member.id);
     return false;
 }
 
-bool node_call_is_for_here(const struct node_call *call, ppn_feature_set features)
+bool node_call_is_for_here(const struct node_call *call)
 {
     const char *named = api_request_parameter(call->request, "node");
     struct ppn_failure failure;
@@ -82,7 +87,7 @@ bool node_call_is_for_here(const struct node_call *call, ppn_feature_set feature
         return false;
     if (ppn_node_id_equal(&member.id, &call->flows->pool->identity.id))
         return true;
-    node_call_forward(call, &member.id, features);
+    node_call_forward(call, &member.id, 0);
     return false;
 }
 
@@ -195,10 +200,9 @@ static void run_or_forward(struct call *call)
     free_call(shown);
 }
 
-static void on_gone(void *context, struct api_request *request)
+static void on_gone(void *context, struct api_request *)
 {
     struct node_call *call = context;
-    (void)request;
     call->request = NULL;
 }
 
@@ -235,8 +239,8 @@ static bool find_vm(struct call *call)
     if (!(local ? node_serve_which : node_serve_find)(shown->flows, shown->request, &shown->ref,
                                                       &shown->vm))
         return false;
-    if (node_check_features(shown->flows->pool, &shown->vm.node, call->action->feature, &failure) ==
-            PPN_OK &&
+    if ((!call->action->task ||
+         node_check_features(shown->flows->pool, &shown->vm.node, 0, &failure) == PPN_OK) &&
         check_free(call, &failure) == PPN_OK)
         return true;
     api_reply_failure(shown->request, &failure);
@@ -274,10 +278,9 @@ struct postponed {
     struct os_timer timer;
 };
 
-static void free_postponed(void *context, struct api_request *request)
+static void free_postponed(void *context, struct api_request *)
 {
     struct postponed *postponed = context;
-    (void)request;
 
     os_timer_stop(&postponed->timer);
     free(postponed);
@@ -349,7 +352,15 @@ void node_serve_action(const struct node_flows *flows, struct api_request *reque
           ppn_after(os_now(flows->pool->loop), ppn_seconds(NODE_CALL_KEY_S)));
 }
 
-static void on_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
+void node_serve_stored(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        api_reply_json(context, json_object());
+}
+
+void node_serve_begun(void *context, struct node_task *task, const struct ppn_failure *failure)
 {
     if (failure != NULL)
         api_reply_failure(context, failure);
@@ -363,7 +374,7 @@ void node_serve_begin_task(const struct node_flows *flows, struct api_request *r
     struct ppn_failure failure;
     /* Without a watch the request lives until it is answered. */
     api_request_watch(request, &(struct api_watch){.context = NULL});
-    if (node_task_begin(flows->tasks, task, on_begun, request, &failure) != PPN_OK)
+    if (node_task_begin(flows->tasks, task, node_serve_begun, request, &failure) != PPN_OK)
         api_reply_failure(request, &failure);
 }
 

@@ -5,7 +5,7 @@
  * functions, and named in the route's row in routes.def. The first star in the path names the VM.
  * action.c does the work that all actions share, in this order:
  *
- *   at the node that is asked   read the request, find the VM, check that its node can do this,
+ *   at the node that is asked   read the request, find the VM, check the node of a task,
  *                               `prepare`, forward to that node
  *   at the VM's node            read the request, find the VM, check who asks, answer a repeated
  *                               task, refuse if a task holds the VM, wait for its key, `run`
@@ -13,10 +13,8 @@
  * The two nodes may be the same node. Another member may send anything, so `run` cannot trust that
  * `prepare` ran, and must verify the fields that `prepare` adds. */
 
-#include "api/api_backend.h"
 #include "api/api_fields.h"
-#include "base/features.h"
-#include "base/step.h"
+#include "lib/base/step.h"
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
@@ -38,9 +36,8 @@ struct node_call {
 enum node_star { NODE_STAR_ANY, NODE_STAR_VM, NODE_STAR_NODE, NODE_STAR_IMAGE };
 
 struct node_action {
-    ppn_feature_set feature; /* PPN_FEATURE_* that the VM's node needs, or 0 */
-    bool task;               /* the body has the field "id"; a retry gets the same task */
-    bool while_held;         /* allowed even while a task holds the VM */
+    bool task;       /* the body has the field "id"; a retry gets the same task */
+    bool while_held; /* allowed even while a task holds the VM */
     bool no_vm;      /* not about an existing VM: `run` is called at the node that is asked */
     bool no_forward; /* the VM is looked up, but `run` is called here even if it is elsewhere */
     bool raw_body;   /* the body is not JSON; `run` reads api_request_body_bytes */
@@ -88,17 +85,20 @@ void node_serve_begin_task(const struct node_flows *flows, struct api_request *r
 /* Answers {"task":...}. */
 void node_serve_task(struct api_request *request, const struct node_task *task);
 
-/* Returns UNSUPPORTED unless the member announces the features. The error names the member, and
- * advises an upgrade. */
+/* Callbacks whose context is a request. On success they answer {} and {"task":...}. */
+void node_serve_stored(void *context, const struct ppn_failure *failure);
+void node_serve_begun(void *context, struct node_task *task, const struct ppn_failure *failure);
+
+/* Returns UNREACHABLE if the member's profile is not known yet, and UNSUPPORTED if the member is
+ * too old or does not have the features, which may be 0. The error names the member. */
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,
                                    ppn_feature_set features, struct ppn_failure *failure) PPN_CHECK;
 
 /* Whether this node should answer the request. If it returns false, the request was answered with
- * an error, or was forwarded to the member that a local user named in the parameter "node". That
- * member must have these features. */
-bool node_call_is_for_here(const struct node_call *call, ppn_feature_set features);
+ * an error, or was forwarded to the member that a local user named in the parameter "node". */
+bool node_call_is_for_here(const struct node_call *call);
 
-/* Forwards the request to a member, or answers that the member does not have the features. */
+/* Forwards the request to a member, or answers with the error of node_check_features. */
 void node_call_forward(const struct node_call *call, const struct ppn_node_id *member,
                        ppn_feature_set features);
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "node/api/find.h"
 
-#include "admission/admission.h"
-#include "base/step.h"
-#include "encryption/keys/keys.h"
+#include "lib/base/step.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
+#include "node/keys/keys.h"
 #include "node/vms/directory.h"
+#include "pool/admission/admission.h"
 
 /* A thief who boots a stolen laptop elsewhere must not be able to use its permissions on the
  * encrypted VMs of other machines. */

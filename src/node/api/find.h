@@ -3,7 +3,6 @@
 
 /* Finds the VM or the member that a request names, and checks that the caller may handle it. */
 
-#include "api/api_backend.h"
 #include "api/api_request.h"
 #include "node/pool/flows.h"
 #include "node/vms/vm_owner.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/advice_json.h"
+#include "lib/base/advice_json.h"
 #include "node/pool/flows.h"
 
 enum { BLOCK_SIZE = 16 * 1024 };
@@ -62,10 +62,9 @@ static bool append(struct node_local_call *call, struct ppn_slice bytes)
     return true;
 }
 
-static void wake(void *context, struct api_request *request)
+static void wake(void *context, struct api_request *)
 {
     struct node_local_call *call = context;
-    (void)request;
 
     os_defer(call->flows->pool->loop, &call->pump);
 }

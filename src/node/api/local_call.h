@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "api/api_request.h"
-#include "os/os_loop.h"
+#include "lib/os/os_loop.h"
 
 struct node_flows;
 

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "admission/admission.h"
 #include "node/api/action.h"
+#include "pool/admission/admission.h"
 
 bool node_call_require_passkey(const struct node_call *call)
 {

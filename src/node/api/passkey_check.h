@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include <stdbool.h>
-
 struct node_call;
 
 /* Call this on a route with `no_passkey` when a request does more than that route usually does. If

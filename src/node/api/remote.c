@@ -6,9 +6,10 @@
 #include <string.h>
 
 #include "api/api_server.h"
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "node/api/sealed.h"
 #include "node/peers/peers.h"
+#include "node/pool/too_old.h"
 
 enum {
     SWITCHING_PROTOCOLS = 101,
@@ -251,7 +252,12 @@ void node_remote_forward(struct node_remote *remote, struct api_request *request
     const char *mark = strchr(target, '?');
     struct wire_peer_frame frame = {.kind = WIRE_PEER_API_REQUEST};
     struct ppn_slice body = api_request_body_bytes(request);
+    struct ppn_failure too_old;
     PPN_ASSERT(api_request_asker(request).local);
+    if (node_check_release(remote->flows->pool, to, &too_old) != PPN_OK) {
+        api_reply_failure(request, &too_old);
+        return;
+    }
     bool known = method_of(api_request_method(request), &frame.api_request.method);
     struct forwarded_request *forwarded = known ? new_forwarded(remote, to) : NULL;
     if (forwarded == NULL) {
@@ -474,6 +480,13 @@ void node_remote_frame(struct node_remote *remote, struct node_link *link,
     char target[WIRE_API_PATH_MAX + WIRE_API_QUERY_MAX + 2];
     struct ppn_writer writer = ppn_writer(target, sizeof(target) - 1);
     ppn_write(&writer, asked->path);
+    target[writer.size] = '\0';
+    struct ppn_failure too_old;
+    if (!node_member_shares_route(remote->flows->pool, node_link_peer(link), target) &&
+        node_check_release(remote->flows->pool, node_link_peer(link), &too_old) != PPN_OK) {
+        refuse(link, frame, too_old.code, too_old.text);
+        return;
+    }
     if (asked->query.size > 0) {
         ppn_write_u8(&writer, '?');
         ppn_write(&writer, asked->query);

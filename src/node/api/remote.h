@@ -5,7 +5,7 @@
  * requests. */
 
 #include "api/api_request.h"
-#include "base/id.h"
+#include "lib/base/id.h"
 
 struct node_flows;
 struct node_link;

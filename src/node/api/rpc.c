@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/advice_json.h"
+#include "lib/base/advice_json.h"
 #include "node/pool/flows.h"
-#include "node/pool/older.h"
+#include "node/pool/too_old.h"
 
 static void drop_text(struct node_rpc *call)
 {
@@ -35,15 +35,12 @@ static void end_request(struct node_rpc *call, bool cancel)
 
 static void finish(struct node_rpc *call, bool complete)
 {
-    json_t *answer =
+    json_auto_t *answer =
         complete && call->size > 0 ? json_loadb(call->text, call->size, 0, NULL) : NULL;
     struct ppn_failure failure;
     end_request(call, !complete);
     bool failed = ppn_failure_read(json_object_get(answer, "error"), "code", "message", &failure);
-    if (failed)
-        node_older_failure(&failure);
     call->answered(call->context, answer, failed ? &failure : NULL);
-    json_decref(answer);
 }
 
 static bool send_credit(struct node_rpc *call, uint32_t bytes)
@@ -90,18 +87,18 @@ static void on_frame(void *context, const struct wire_peer_frame *frame)
         finish(call, frame->kind == WIRE_PEER_API_END && call->line == NULL);
 }
 
-static void on_end(void *context, enum ppn_error reason, const char *text)
+static void on_end(void *context, enum ppn_error, const char *)
 {
-    (void)reason;
-    (void)text;
     finish(context, false);
 }
 
 bool node_rpc_send(struct node_rpc *call, enum wire_api_method method, const char *path,
                    const char *query, const json_t *body)
 {
-    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : strdup("");
     end_request(call, true);
+    if (!node_member_shares_route(call->flows->pool, &call->member, path))
+        return false;
+    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : strdup("");
     if (text == NULL)
         return false;
     struct wire_peer_frame frame = {.kind = WIRE_PEER_API_REQUEST,

@@ -46,7 +46,7 @@ bool node_rpc_is_open(const struct node_rpc *call);
 /* Calls `ask` after this delay, instead of any time that was set before. */
 void node_rpc_repeat(struct node_rpc *call, struct ppn_duration delay);
 /* Allows a stream to send more. Between two of these calls, it can send at most one window
- * (wire/peer.h). */
+ * (pool/wire/peer.h). */
 void node_rpc_give_credit(struct node_rpc *call);
 /* Cancels the request and the repetition, without a callback. It may be called twice. */
 void node_rpc_close(struct node_rpc *call);

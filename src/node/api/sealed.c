@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/step.h"
-#include "base/vm.h"
-#include "encryption/keys/sealing.h"
+#include "lib/base/step.h"
+#include "lib/model/vm.h"
+#include "node/keys/sealing.h"
 #include "node/vms/directory.h"
+#include "pool/admission/admission.h"
 
 #define NEXT "Use the web UI on one of the owner's trusted devices; see {next}"
 

@@ -8,8 +8,6 @@
 #include "api/api_backend.h"
 #include "node/pool/flows.h"
 
-struct ppn_vm_config;
-
 /* Whether this machine is sealed, and the request has authority. It has authority if it comes from
  * this machine's screen, from a device that the policy lists and whose tunnel ends here, or from a
  * sealed member that passes on such authority. */

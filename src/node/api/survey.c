@@ -3,9 +3,10 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "node/api/rpc.h"
 #include "node/pool/flows.h"
+#include "node/pool/too_old.h"
 
 enum {
     AT_ONCE = 32,
@@ -36,10 +37,9 @@ static void report(struct node_survey *survey, const struct ppn_node_id *member,
         survey->enough = true;
 }
 
-static void on_answer(void *context, json_t *answer, const struct ppn_failure *failure)
+static void on_answer(void *context, json_t *answer, const struct ppn_failure *)
 {
     struct question *question = context;
-    (void)failure;
     report(question->survey, &question->call.member, answer);
     os_timer_after(&question->survey->timer, ppn_ms(0));
 }
@@ -50,6 +50,7 @@ static bool is_concerned(const struct node_survey *survey, const struct ppn_node
     struct ppn_profile profile;
     const struct ppn_node_id *only = &survey->config.only;
     if (ppn_node_id_equal(member, &pool->identity.id) ||
+        !node_member_shares_route(pool, member, survey->path) ||
         (!ppn_node_id_is_zero(only) && !ppn_node_id_equal(member, only)))
         return false;
     return !node_profile_by_id(pool, member, &profile) ||

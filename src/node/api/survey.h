@@ -2,12 +2,12 @@
 #pragma once
 
 /* A survey sends one API request to all other members, or to one of them, and gathers the answers.
- * The members see this node as the caller. */
+ * The members see this node as the caller. It skips those that are too old (node/pool/too_old.h). */
 
 #include <jansson.h>
 
-#include "base/features.h"
-#include "base/id.h"
+#include "lib/base/id.h"
+#include "lib/model/features.h"
 
 struct node_flows;
 struct node_survey;

@@ -3,21 +3,9 @@
 
 #include <stdio.h>
 
-#include "base/features.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
-#include "node/vms/directory.h"
 #include "node/vms/pool_cpu.h"
-
-/* An older member reports nothing about a VM's LAN interface, and cannot connect one over Wi-Fi. */
-static void infer_lan(const struct gossip_member *member, struct ppn_vm_info *info)
-{
-    struct ppn_profile profile;
-    if (info->config.demand.lan && !info->status.outdated_lan &&
-        info->status.state == PPN_VM_RUNNING && node_member_profile(member, &profile) &&
-        profile.link == PPN_LINK_WIFI && (profile.features & PPN_FEATURE_WIFI_LAN) == 0)
-        info->status.report.lan.state = PPN_LAN_DISCONNECTED;
-}
 
 /* A VM whose node is cut off continues without its replica, so its last report proves nothing. */
 static void forget_sync(struct ppn_protection_status *status)
@@ -82,7 +70,6 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK) {
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
-        infer_lan(&member, &view->info);
         if (member.state != GOSSIP_ALIVE && vm->info.config.protection.sync)
             forget_sync(&view->info.status.protection);
     }

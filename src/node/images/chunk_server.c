@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#include "os/os_delete.h"
-#include "os/os_sparse.h"
-#include "os/os_worker.h"
+#include "lib/os/os_delete.h"
+#include "lib/os/os_sparse.h"
+#include "lib/os/os_worker.h"
 
 struct request {
     struct node_chunk_server *server;
@@ -118,16 +118,13 @@ static void on_drain(void *context)
     os_defer(request->server->loop, &request->server->next);
 }
 
-static void on_frame(void *context, const struct wire_peer_frame *frame)
+static void on_frame(void *context, const struct wire_peer_frame *)
 {
-    (void)frame;
     forget(context);
 }
 
-static void on_end(void *context, enum ppn_error reason, const char *text)
+static void on_end(void *context, enum ppn_error, const char *)
 {
-    (void)reason;
-    (void)text;
     forget(context);
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Answers IMAGE_WANT, with which nodes of 0.2.0 fetch images, and scrubs repair them. A thread
- * reads one chunk at a time. The number of waiting requests is limited by peers.h. */
+/* Answers IMAGE_WANT, with which a scrub repairs an image. A thread reads one chunk at a time. The
+ * number of waiting requests is limited by peers.h. */
 
-#include "image/image_store.h"
+#include "lib/image/image_store.h"
 #include "node/images/image_shares.h"
 #include "node/peers/peers.h"
 

@@ -4,16 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/features.h"
-#include "base/step.h"
-#include "node/images/chunk_client.h"
+#include "lib/base/step.h"
 #include "node/images/image_shares.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
 
 enum { ROUND_TIMEOUT_S = 60, ROUND_PAUSE_MS = 500 };
-
-enum way { BY_PULL, BY_CHUNKS, WAYS };
 
 struct waiter {
     struct waiter *next;
@@ -24,9 +20,6 @@ struct sources {
     uint32_t count;
     struct ppn_node_id ids[NODE_PULL_SOURCES_MAX];
 };
-
-_Static_assert((int)NODE_PULL_SOURCES_MAX <= (int)IMAGE_PEERS_MAX,
-               "both methods accept all sources");
 
 struct node_fetch {
     struct node_fetches *fetches;
@@ -44,11 +37,8 @@ struct node_fetch {
     struct image_part *part;
     uint64_t best_bytes; /* the best progress of any round */
     struct ppn_instant give_up_at;
-    enum way way; /* the method of this round, or of the next */
-    bool useless[WAYS];
     struct sources sources;
     struct node_pull *pull;
-    struct node_chunk_client *client;
 };
 
 static void finish(struct node_fetch *fetch, const struct ppn_failure *failure)
@@ -62,9 +52,13 @@ static void finish(struct node_fetch *fetch, const struct ppn_failure *failure)
         os_timer_after(&fetch->timer, ppn_ms(0));
 }
 
-static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+static void on_progress(void *context, const struct node_pull_progress *progress)
 {
     struct node_fetch *fetch = context;
+    uint64_t done_bytes = progress->done_bytes, total_bytes = progress->total_bytes;
+    if (total_bytes == 0)
+        return;
+
     if (done_bytes > fetch->best_bytes) {
         fetch->best_bytes = done_bytes;
         fetch->give_up_at =
@@ -84,8 +78,6 @@ static void end_round(struct node_fetch *fetch, const struct ppn_failure *failur
     }
     bool may_pass = failure->code == PPN_ERROR_TIMEOUT;
     fetch->failure = *failure;
-    fetch->useless[fetch->way] = !may_pass;
-    fetch->way = fetch->way == BY_PULL ? BY_CHUNKS : BY_PULL;
     os_timer_after(&fetch->timer, ppn_ms(may_pass ? ROUND_PAUSE_MS : 0));
 }
 
@@ -97,12 +89,6 @@ static void on_checked(void *context, const struct image *image, const struct pp
     finish(fetch, failure);
 }
 
-static void on_pull_progress(void *context, const struct node_pull_progress *progress)
-{
-    if (progress->total_bytes > 0)
-        on_progress(context, progress->done_bytes, progress->total_bytes);
-}
-
 static void on_pulled(void *context, const struct ppn_failure *failure)
 {
     struct node_fetch *fetch = context;
@@ -111,54 +97,25 @@ static void on_pulled(void *context, const struct ppn_failure *failure)
         end_round(fetch, failure);
         return;
     }
-    image_part_set_hashed(fetch->part);
     image_part_finish(fetch->part, on_checked, fetch);
 }
 
-static void start_pull(void *context, const struct ppn_failure *unwritten)
+static void start_pull(struct node_fetch *fetch)
 {
-    struct node_fetch *fetch = context;
     struct ppn_failure failure = {0};
     struct node_pull_config config = {.key = fetch->hash,
                                       .from = fetch->sources.ids[0],
                                       .path = image_part_path(fetch->part),
                                       .timeout = ppn_seconds(ROUND_TIMEOUT_S),
                                       .context = fetch,
-                                      .progress = on_pull_progress,
+                                      .progress = on_progress,
                                       .done = on_pulled,
                                       .sha256 = fetch->hash,
                                       .size_bytes = fetch->file_bytes,
                                       .other_count = fetch->sources.count - 1};
     memcpy(config.others, fetch->sources.ids + 1, sizeof(config.others));
-    if (unwritten != NULL || fetch->over)
-        finish(fetch, unwritten);
-    else if (node_pull_start(fetch->fetches->transfers, &config, &fetch->pull, &failure) != PPN_OK)
+    if (node_pull_start(fetch->fetches->transfers, &config, &fetch->pull, &failure) != PPN_OK)
         end_round(fetch, &failure);
-}
-
-static void on_chunks_done(void *context, const struct ppn_failure *failure)
-{
-    end_round(context, failure);
-}
-
-static void start_chunks(struct node_fetch *fetch, uint64_t have_bytes)
-{
-    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
-                                                 .text = "out of memory"};
-    struct node_chunk_client_config config = {.loop = fetch->fetches->pool->loop,
-                                              .peers = fetch->fetches->peers,
-                                              .fetch = {.hash = fetch->hash,
-                                                        .file_bytes = fetch->file_bytes,
-                                                        .have_bytes = have_bytes,
-                                                        .peer_count = fetch->sources.count},
-                                              .part = &fetch->part,
-                                              .context = fetch,
-                                              .progress = on_progress,
-                                              .done = on_chunks_done};
-    memcpy(config.fetch.peers, fetch->sources.ids, sizeof(fetch->sources.ids));
-    fetch->client = node_chunk_client_start(&config);
-    if (fetch->client == NULL)
-        finish(fetch, &no_memory);
 }
 
 static bool has_tag(const struct ppn_profile *profile, const struct ppn_hash *hash)
@@ -171,7 +128,7 @@ static bool has_tag(const struct ppn_profile *profile, const struct ppn_hash *ha
 }
 
 /* Lists the members to ask: those that announce the image, and then `from`, which may have just
- * received it. A member with an unknown profile is asked for chunks, which every release serves. */
+ * received it. */
 static bool find_sources(struct node_fetch *fetch)
 {
     const struct node_pool *pool = fetch->fetches->pool;
@@ -179,12 +136,10 @@ static bool find_sources(struct node_fetch *fetch)
     struct node_member member;
     bool has_from = false;
     sources->count = 0;
-    for (uint32_t cursor = 0;
-         !fetch->useless[fetch->way] && node_member_next(pool, &cursor, &member);) {
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
         struct ppn_profile profile;
         bool known = node_profile_by_id(pool, &member.id, &profile);
-        bool pulls = known && (profile.features & PPN_FEATURE_TRANSFER) != 0;
-        if (ppn_node_id_equal(&member.id, &pool->identity.id) || pulls != (fetch->way == BY_PULL))
+        if (ppn_node_id_equal(&member.id, &pool->identity.id))
             continue;
         if (known && has_tag(&profile, &fetch->hash) && node_member_alive(pool, &member.id) &&
             sources->count < NODE_PULL_SOURCES_MAX - 1)
@@ -197,18 +152,8 @@ static bool find_sources(struct node_fetch *fetch)
     return sources->count > 0;
 }
 
-static bool choose_method(struct node_fetch *fetch)
-{
-    if (find_sources(fetch))
-        return true;
-    fetch->way = fetch->way == BY_PULL ? BY_CHUNKS : BY_PULL;
-    return find_sources(fetch);
-}
-
 static void close_round(struct node_fetch *fetch, bool keep)
 {
-    node_chunk_client_close(fetch->client);
-    fetch->client = NULL;
     if (fetch->part != NULL)
         image_part_close(fetch->part, keep);
     fetch->part = NULL;
@@ -218,7 +163,6 @@ static void start_round(struct node_fetch *fetch)
 {
     struct node_fetches *fetches = fetch->fetches;
     struct ppn_failure failure = fetch->failure;
-    uint64_t have_bytes = 0;
     bool waits = failure.code == PPN_ERROR_TIMEOUT;
     if (image_store_intact(fetches->store, &fetch->hash) != NULL) {
         finish(fetch, NULL);
@@ -228,15 +172,13 @@ static void start_round(struct node_fetch *fetch)
                             "and try again when one can be reached",
                             NODE_FETCH_TIMEOUT_S / 60);
         finish(fetch, &failure);
-    } else if (choose_method(fetch)) {
+    } else if ((waits || failure.code == PPN_OK) && find_sources(fetch)) {
         close_round(fetch, true);
-        if (image_part_open(fetches->store, &fetch->hash, fetch->file_bytes, &have_bytes,
-                            &fetch->part, &failure) != PPN_OK)
+        if (image_part_open(fetches->store, &fetch->hash, fetch->file_bytes, &fetch->part,
+                            &failure) != PPN_OK)
             finish(fetch, &failure);
-        else if (fetch->way == BY_PULL)
-            image_part_lend(fetch->part, start_pull, fetch);
         else
-            start_chunks(fetch, have_bytes);
+            start_pull(fetch);
     } else if (waits) {
         os_timer_after(&fetch->timer, ppn_ms(ROUND_PAUSE_MS));
     } else {

@@ -2,8 +2,7 @@
 #pragma once
 
 /* The images that this node is fetching. A fetch works in rounds, and each round finds the members
- * that have the image now. It pulls from those with PPN_FEATURE_TRANSFER, or asks older ones for
- * chunks; the two methods alternate. The "part" is the partly received file.
+ * that have the image now, and pulls it from them. The "part" is the partly received file.
  *
  *   what goes wrong                                what happens
  *   no member is known to have it                  NOT_FOUND
@@ -13,9 +12,9 @@
  *   no member has an intact file                   the failure of the last one
  *   the disk is full                               NO_SPACE; the part is removed */
 
-#include "base/error.h"
-#include "base/id.h"
-#include "image/image_store.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/image/image_store.h"
 
 struct image_shares;
 struct node_fetch;

@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/step.h"
-#include "image/image_scan.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/image/image_scan.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_worker.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "os/os_clock.h"
-#include "os/os_worker.h"
+#include "pool/wire/peer.h"
 #include "vm/scrub/vm_scrub_pace.h"
-#include "wire/peer.h"
 
 _Static_assert((int)IMAGE_BLOCK <= (int)WIRE_IMAGE_CHUNK_MAX, "a block is one frame");
 
@@ -309,10 +309,8 @@ static void on_block(void *context, const struct wire_peer_frame *frame)
     schedule_soon(entry->scrub);
 }
 
-static void on_no_answer(void *context, enum ppn_error reason, const char *text)
+static void on_no_answer(void *context, enum ppn_error, const char *)
 {
-    (void)reason;
-    (void)text;
     ask_next_member(context);
 }
 

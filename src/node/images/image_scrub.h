@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Verifies this machine's images (image/image_scan.h), and repairs them from other members.
+/* Verifies this machine's images (lib/image/image_scan.h), and repairs them from other members.
  *
  *   idle --due, or requested--> scan a slice --intact--> idle
  *                                ^   |   \--bad file--> download it again ---stored--> idle
@@ -17,8 +17,8 @@
  *
  * Requests are polled, and expire when the polling stops, so there is nothing to cancel. */
 
-#include "base/time.h"
-#include "base/vm.h"
+#include "lib/base/time.h"
+#include "lib/model/vm.h"
 #include "node/images/fetch.h"
 
 struct image_scrub;

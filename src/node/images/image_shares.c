@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "base/rights.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
 
 enum {

@@ -22,8 +22,8 @@
 
 #include <jansson.h>
 
-#include "base/time.h"
-#include "base/vm.h"
+#include "lib/base/time.h"
+#include "lib/model/vm.h"
 #include "node/pool/shared_settings.h"
 
 #define IMAGE_SHARE_PREFIX "image-share/"

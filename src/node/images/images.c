@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/images/chunk_server.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
-#include "os/os_process.h"
-#include "wire/peer.h"
+#include "lib/os/os_process.h"
+#include "pool/wire/peer.h"
 
 struct node_images {
     struct node_pool *pool;

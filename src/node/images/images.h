@@ -3,10 +3,10 @@
 
 /* Sends images to other members, and fetches the images that this node lacks. */
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/vm.h"
-#include "image/image_store.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/model/vm.h"
+#include "lib/image/image_store.h"
 #include "node/images/fetch.h"
 #include "node/images/image_scrub.h"
 #include "node/images/image_shares.h"

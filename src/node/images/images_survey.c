@@ -5,7 +5,7 @@
 
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "wire/peer.h"
+#include "pool/wire/peer.h"
 
 enum { LIST_PATIENCE_S = 7, PEERS_MAX = 64 };
 

@@ -3,10 +3,10 @@
 
 /* Asks the members that are alive which images they have, all at once. */
 
-#include "base/firmware.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "image/image_format.h"
+#include "lib/model/firmware.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/image/image_format.h"
 
 struct node_peers;
 struct node_pool;

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 

@@ -3,7 +3,7 @@
 
 /* Finds and fetches the images that a VM needs: the base image of its disk, and its CDs. */
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 #include "node/images/images.h"
 
 bool node_files_lacking(struct node_images *images, const struct ppn_demand *demand);

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "os/os_stream.h"
-#include "wire/join.h"
+#include "lib/os/os_stream.h"
+#include "pool/wire/join.h"
 
 struct node_admin_pipe {
     struct node_admin_pipe_config config;

@@ -4,8 +4,8 @@
 /* Connects the session of an admin to the part of this node's API that is for admins (serve.c
  * lists it). The caller owns the encrypted channel to the admin. */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 struct os_loop;
 struct node_admin_pipe;

@@ -29,8 +29,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
 
 enum {
     NODE_CLOCKS_MAX = 64,      /* clocks of members; the oldest reading is replaced */

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
-#include "os/os_udp.h"
-#include "wire/facts.h"
-#include "wire/gossip.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_udp.h"
+#include "pool/wire/facts.h"
+#include "pool/wire/gossip.h"
 
 enum { VIEW_KEY_SIZE = PPN_ID_SIZE + 1, RECEIVE_BUFFER_BYTES = 512 * 1024 };
 enum { EPOCH_ZERO_UNIX_S = 1577836800 }; /* 1 January 2020 */
@@ -55,6 +55,7 @@ static void send_packet(struct node_gossip *gossip, const struct gossip_action *
     enum ppn_error error = wire_gossip_encode(action->packet, &writer);
     PPN_ASSERT(error == PPN_OK);
     (void)os_udp_send(gossip->udp, &to, ppn_written(&writer));
+    gossip->hooks.packet(gossip->hooks.context, &action->node, action->packet->kind, true);
 }
 
 static void step(struct node_gossip *gossip, const struct gossip_event *event);
@@ -221,6 +222,7 @@ static void on_receive(void *context, const struct ppn_endpoint *from, struct pp
         ppn_log(PPN_LOG_DEBUG, "gossip-malformed", "size=%zu", datagram.size);
         return;
     }
+    gossip->hooks.packet(gossip->hooks.context, &event.node, packet.kind, false);
     step(gossip, &event);
 }
 

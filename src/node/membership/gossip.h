@@ -4,7 +4,7 @@
 /* Runs the gossip core. It sends and receives its UDP packets on the mesh address, and keeps its
  * view in the store. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "gossip/gossip.h"
 
 struct node_pool;
@@ -25,6 +25,9 @@ struct node_gossip_hooks {
     void (*changed)(void *context, const struct node_change *change);
     /* The machine woke from sleep: addresses and paths may have changed. */
     void (*resumed)(void *context);
+    /* A packet was sent to a member, or came from it. The hook must not use gossip. */
+    void (*packet)(void *context, const struct ppn_node_id *member, enum gossip_packet_kind kind,
+                   bool sent);
 };
 
 struct node_gossip_config {

@@ -7,25 +7,24 @@
 #include <string.h>
 #include <sys/utsname.h>
 
-#include "admission/request.h"
-#include "admission/token.h"
-#include "admission/words.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/random.h"
-#include "base/step.h"
-#include "node/pool/older.h"
+#include "pool/admission/request.h"
+#include "pool/admission/token.h"
+#include "pool/admission/words.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/random.h"
+#include "lib/base/step.h"
 #include "node/membership/log.h"
 #include "node/pool/pool.h"
 #include "node/pool/settings.h"
-#include "os/os_address.h"
-#include "os/os_clock.h"
-#include "os/os_notify.h"
-#include "os/os_random.h"
-#include "os/os_stream.h"
-#include "wire/channel.h"
-#include "wire/join.h"
-#include "wire/stored.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_notify.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_stream.h"
+#include "pool/wire/channel.h"
+#include "pool/wire/join.h"
+#include "pool/wire/stored.h"
 
 enum {
     ANSWER_TIMEOUT_S = 20,
@@ -262,7 +261,6 @@ static struct ppn_failure read_denial(const struct wire_join_status *status)
                                   ppn_step(ppn_action_parse(status->action), NULL, NULL)};
     (void)snprintf(why.text, sizeof(why.text), "%.*s", (int)status->reason.size,
                    (const char *)status->reason.data);
-    node_older_denial(&why);
     return why;
 }
 
@@ -546,8 +544,9 @@ static enum ppn_error choose_seeds(struct node_join_client *client, bool was_mem
         error = store_scan(pool->store, STORE_VIEW_PATHS, ppn_slice(NULL, 0), add_path, client);
     if (error == PPN_OK && client->seed_count == 0)
         error = ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                         "this machine does not belong to a pool yet: start it once with --found "
-                         "NAME to create one, or with --seed HOST (or --token) to join one");
+                         "this machine does not belong to a pool yet: start it once with "
+                         "--create-pool NAME to create one, or with --seed HOST (or --token) to "
+                         "join one");
     return error;
 }
 

@@ -7,9 +7,9 @@
 
 #include <stdbool.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
 
 struct node_join_client;
 struct node_log;

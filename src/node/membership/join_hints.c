@@ -2,7 +2,7 @@
 #include "node/membership/join_hints.h"
 
 #include "node/pool/pool.h"
-#include "wire/join.h"
+#include "pool/wire/join.h"
 
 static void add_endpoint(struct wire_join_hint *hint, const struct ppn_endpoint *endpoint)
 {

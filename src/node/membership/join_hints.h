@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Tells a joiner where the members were last seen (wire/join.h). */
+/* Tells a joiner where the members were last seen (pool/wire/join.h). */
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/slice.h"
 
 struct node_pool;
 

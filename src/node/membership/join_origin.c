@@ -3,18 +3,12 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/rights.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_public.h"
 #include "node/pool/pool.h"
-#include "os/os_public.h"
+#include "node/pool/rented.h"
 
 enum { IPV6_SUBNET_BYTES = 8 };
-
-static bool is_own(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    struct node_member member;
-    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0;
-}
 
 /* Machines behind one router have the same public IPv4 address, or the same IPv6 /64. */
 static bool shares_router(const struct node_pool *pool, const struct ppn_node_id *id,
@@ -36,10 +30,10 @@ bool node_join_is_outside(const struct node_pool *pool, const struct ppn_node_id
 {
     struct node_member member;
     if (!os_address_is_public(address))
-        return !is_own(pool, seed);
+        return !node_member_is_own(pool, seed);
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
-        if (is_own(pool, &member.id) && shares_router(pool, &member.id, address))
+        if (node_member_is_own(pool, &member.id) && shares_router(pool, &member.id, address))
             return false;
     }
-    return !is_own(pool, &pool->identity.id) || !os_address_is_on_link(address);
+    return !node_member_is_own(pool, &pool->identity.id) || !os_address_is_on_link(address);
 }

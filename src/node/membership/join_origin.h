@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Where a join request comes from. admission/newcomer.h says why that matters. */
+/* Where a join request comes from. pool/admission/newcomer.h says why that matters. */
 
 #include <stdint.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
 
 struct node_pool;
 

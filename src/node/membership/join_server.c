@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admission/join_limits.h"
-#include "admission/newcomer.h"
-#include "admission/recovery.h"
-#include "admission/request.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "pool/admission/join_limits.h"
+#include "pool/admission/newcomer.h"
+#include "pool/admission/recovery.h"
+#include "pool/admission/request.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/membership/admin_pipe.h"
 #include "node/membership/join_hints.h"
 #include "node/membership/join_origin.h"
@@ -20,12 +20,12 @@
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_random.h"
-#include "os/os_stream.h"
-#include "wire/channel.h"
-#include "wire/join.h"
-#include "wire/log.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_stream.h"
+#include "pool/wire/channel.h"
+#include "pool/wire/join.h"
+#include "pool/wire/log.h"
 
 enum { COOKIE_LIFE_S = 60 };
 

@@ -2,10 +2,10 @@
 #pragma once
 
 /* The seed's end of the join channel: TCP on the public port, open to anybody.
- * admission/join_limits.h decides whom it accepts and for how long; this file carries out these
+ * pool/admission/join_limits.h decides whom it accepts and for how long; this file carries out these
  * decisions. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/membership/join_hints.h"
 
 struct node_join_server;

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/log.h"
+#include "pool/admission/admission.h"
+#include "lib/base/log.h"
 #include "node/membership/join_origin.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 
 struct node_joins {
     const struct node_pool *pool;

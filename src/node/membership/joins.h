@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admission/request.h"
-#include "base/facts.h"
-#include "base/slice.h"
-#include "base/time.h"
-#include "wire/peer.h"
+#include "pool/admission/request.h"
+#include "lib/model/facts.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "pool/wire/peer.h"
 
 struct node_joins;
 struct node_peers;

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 enum {
     NODE_KEY_SWAP_MS = 1000, /* delay from the commit to the key change, plus up to 1 s */

@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/membership/time.h"
 #include "node/pool/pool.h"
-#include "os/os_poll.h"
-#include "os/os_random.h"
+#include "lib/os/os_poll.h"
+#include "lib/os/os_random.h"
 #include "ppn_version.h"
-#include "wire/log.h"
+#include "pool/wire/log.h"
 
 enum { TICK_S = 5, LOG_KEY_SIZE = 8 };
 

@@ -4,9 +4,9 @@
 /* Runs the admission core. An accepted entry is first written to the store, and then takes
  * effect. log_sync.h sends it to the other members. */
 
-#include "admission/admission.h"
-#include "admission/author.h"
-#include "base/error.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/author.h"
+#include "lib/base/error.h"
 
 struct node_pool;
 struct node_time;
@@ -79,7 +79,7 @@ void node_log_submit(struct node_log *log, struct ppn_slice envelope, node_log_d
 enum ppn_error node_log_make_vm(const struct node_log *log, const struct admission_vm *vm,
                                 struct admission_made *made, struct ppn_failure *failure) PPN_CHECK;
 
-/* Ingests a batch (wire/log.h) from a member or a seed that has proved to be `sender`. It stops at
+/* Ingests a batch (pool/wire/log.h) from a member or a seed that has proved to be `sender`. It stops at
  * the first refused entry and returns that error. The entries before it stay in the log. */
 enum ppn_error node_log_batch(struct node_log *log, const struct ppn_node_id *sender,
                               struct ppn_slice batch, bool *more,

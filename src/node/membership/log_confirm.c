@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/membership/log_confirm.h"
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 
 /* Revoked invites do not count, because no member has a peer to drop for them. */
 static bool is_revocation(const struct admission *log, uint32_t index)

@@ -4,11 +4,10 @@
 /* Tracks which members have confirmed that their log holds all revocations of nodes and devices. A
  * member that joined after the revocations counts as having confirmed them. Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/limits.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
 
 struct admission;
 

@@ -4,17 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/peer_penalty.h"
-#include "admission/sync.h"
-#include "base/log.h"
-#include "base/random.h"
+#include "pool/admission/peer_penalty.h"
+#include "pool/admission/sync.h"
+#include "lib/base/log.h"
+#include "lib/base/random.h"
 #include "node/membership/log.h"
 #include "node/membership/log_confirm.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "store/store.h"
-#include "wire/log.h"
+#include "lib/store/store.h"
+#include "pool/wire/log.h"
 
 enum {
     LOOK_S = 5,

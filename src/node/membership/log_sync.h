@@ -7,8 +7,8 @@
 
 #include <stdint.h>
 
-#include "base/id.h"
-#include "wire/peer.h"
+#include "lib/base/id.h"
+#include "pool/wire/peer.h"
 
 struct node_link;
 struct node_log;

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "node/membership/key_turns.h"
 #include "node/pool/pool.h"
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 #include "wg/device.h"
 
 enum { LOOK_MS = 1000 };

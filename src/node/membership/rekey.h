@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
 #include "node/membership/log.h"
 
 struct node_pool;

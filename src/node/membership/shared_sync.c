@@ -4,19 +4,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/os/os_random.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
-#include "os/os_random.h"
 
 enum {
     PERIOD_S = 20,
     SOON_MS = 1000,
     COMPLAIN_S = 60,
     ANSWER_BYTES_MAX = 128 * 1024, /* may be exceeded by one record; the rest follows later */
-    LEGACY_MARKS_SIZE = WIRE_SHARED_LEGACY_NAMES_MAX * WIRE_SHARED_MARK_SIZE,
+    FIRST_MARKS_SIZE = WIRE_SHARED_FIRST_MARKS_MAX * WIRE_SHARED_MARK_SIZE,
     TOLD_MAX = NODE_LINKS_MAX / 4
 };
 
@@ -31,51 +31,25 @@ struct node_shared_sync {
     struct ppn_node_id last_sender; /* the member that last sent a newer record, or zero */
 };
 
-/* Whether to sync with this member. A member without a profile is tried too, because 0.2.0 just
- * skips these frames. */
-static bool is_peer(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    static struct ppn_profile profile;
-    return !ppn_node_id_equal(id, &pool->identity.id) &&
-           (!node_profile_by_id(pool, id, &profile) ||
-            (profile.features & PPN_FEATURE_ALERTS) != 0);
-}
-
-/* An older member whose table is full accepts no new names. Do not send it records that it would
- * refuse again and again, because they would leave no space in the answer for the records that it
- * needs. */
-static bool has_capacity_for(const struct wire_shared_summary *theirs,
-                             const struct wire_shared_mark *mark)
-{
-    return theirs == NULL || !theirs->legacy || theirs->marks.size < LEGACY_MARKS_SIZE ||
-           wire_shared_find(mark, theirs->marks) != NULL;
-}
-
-/* `theirs` may be NULL. The slice is valid until the next call. */
-static struct ppn_slice own_marks(const struct node_shared_sync *sync,
-                                  const struct wire_shared_summary *theirs)
+/* The slice is valid until the next call. */
+static struct ppn_slice own_marks(const struct node_shared_sync *sync)
 {
     static struct wire_shared_mark marks[WIRE_SHARED_NAMES_MAX];
     struct wire_shared record;
     uint32_t count = 0;
-    for (uint32_t i = 0; node_shared_record(sync->shared, i, &sync->pool->identity.id, &record);
-         i++) {
-        marks[count] = wire_shared_mark(&record);
-        count += has_capacity_for(theirs, &marks[count]);
-    }
+    while (node_shared_record(sync->shared, count, &sync->pool->identity.id, &record))
+        marks[count++] = wire_shared_mark(&record);
     return ppn_slice(marks, count * sizeof(marks[0]));
 }
 
-/* `theirs` is the summary that is being answered, or NULL. */
-static void send_summary(struct node_shared_sync *sync, const struct ppn_node_id *to,
-                         const struct wire_shared_summary *theirs)
+static void send_summary(struct node_shared_sync *sync, const struct ppn_node_id *to, bool answer)
 {
     static uint8_t bytes[WIRE_SHARED_SUMMARY_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    struct ppn_slice marks = own_marks(sync, theirs);
-    size_t first = marks.size < LEGACY_MARKS_SIZE ? marks.size : LEGACY_MARKS_SIZE;
+    struct ppn_slice marks = own_marks(sync);
+    size_t first = marks.size < FIRST_MARKS_SIZE ? marks.size : FIRST_MARKS_SIZE;
     struct wire_shared_summary summary = {.marks = ppn_slice(marks.data, first),
-                                          .answer = theirs != NULL,
+                                          .answer = answer,
                                           .more =
                                               ppn_slice(marks.data + first, marks.size - first)};
     enum ppn_error error = wire_shared_summary_encode(&summary, &writer);
@@ -111,7 +85,7 @@ static void send_newer_records(struct node_shared_sync *sync, const struct ppn_n
          sent < ANSWER_BYTES_MAX && node_shared_record(sync->shared, i, to, &record); i++) {
         struct wire_shared_mark mark = wire_shared_mark(&record);
         if (!wire_shared_is_newer(&mark, theirs->marks) ||
-            !wire_shared_is_newer(&mark, theirs->more) || !has_capacity_for(theirs, &mark))
+            !wire_shared_is_newer(&mark, theirs->more))
             continue;
         size_t size = send_record(sync, to, &record);
         if (size == 0)
@@ -123,7 +97,7 @@ static void send_newer_records(struct node_shared_sync *sync, const struct ppn_n
 static bool has_all_of(const struct node_shared_sync *sync, struct ppn_slice theirs)
 {
     const struct node_pool *pool = sync->pool;
-    struct ppn_slice own = own_marks(sync, NULL);
+    struct ppn_slice own = own_marks(sync);
     bool trusted = node_shared_trusted(pool, &pool->identity.id);
     for (size_t at = 0; at < theirs.size; at += WIRE_SHARED_MARK_SIZE) {
         struct wire_shared_mark mark;
@@ -154,10 +128,9 @@ static enum ppn_error on_summary(struct node_shared_sync *sync, const struct ppn
     enum ppn_error error = wire_shared_summary_decode(bytes, &summary);
     if (error != PPN_OK)
         return error;
-    node_shared_note_legacy(sync->shared, from, summary.legacy);
     send_newer_records(sync, from, &summary);
     if (!summary.answer)
-        send_summary(sync, from, &summary);
+        send_summary(sync, from, true);
     if ((has_all_of(sync, summary.marks) && has_all_of(sync, summary.more)) ||
         has_nothing_to_give(sync, from, &summary))
         node_shared_caught_up_with(sync->shared, from);
@@ -199,8 +172,8 @@ enum ppn_error node_shared_sync_frame(struct node_shared_sync *sync, const struc
 
 void node_shared_sync_meet(struct node_shared_sync *sync, const struct ppn_node_id *member)
 {
-    if (is_peer(sync->pool, member))
-        send_summary(sync, member, NULL);
+    if (!ppn_node_id_equal(member, &sync->pool->identity.id))
+        send_summary(sync, member, false);
 }
 
 static void compare_with_one(void *context)
@@ -211,13 +184,13 @@ static void compare_with_one(void *context)
     struct ppn_node_id chosen = sync->last_sender;
     uint32_t cursor = 0, seen = 0;
     while (ppn_node_id_is_zero(&sync->last_sender) && node_member_next(pool, &cursor, &member)) {
-        if (node_member_alive(pool, &member.id) && is_peer(pool, &member.id) &&
-            os_random_u64() % ++seen == 0)
+        if (node_member_alive(pool, &member.id) &&
+            !ppn_node_id_equal(&member.id, &pool->identity.id) && os_random_u64() % ++seen == 0)
             chosen = member.id;
     }
     sync->last_sender = (struct ppn_node_id){0};
     if (!ppn_node_id_is_zero(&chosen))
-        send_summary(sync, &chosen, NULL);
+        send_summary(sync, &chosen, false);
     bool waits = !node_shared_synced(sync->shared) && !node_settled(pool);
     os_timer_after(&sync->compare, waits ? ppn_ms(SOON_MS) : ppn_seconds(PERIOD_S));
 }

@@ -6,8 +6,8 @@
  * missing in return. A node does this with all members after a local change, with each member that
  * comes alive, and periodically with one member. */
 
-#include "base/error.h"
-#include "base/id.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
 
 struct node_peers;
 struct node_pool;

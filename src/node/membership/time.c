@@ -6,13 +6,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
-#include "os/os_clock.h"
-#include "os/os_lab.h"
-#include "os/os_path.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_lab.h"
+#include "lib/os/os_path.h"
 
 /* A slower answer is ignored, because one of the two machines may have been asleep. */
 enum { ROUND_TRIP_MAX_S = 10 };

@@ -4,9 +4,9 @@
 /* The time that decides when leases end. This node asks each member for its time now and then:
  * the PONG to a PING carries it. clocks.h finds out which clock is wrong. */
 
-#include "base/time.h"
+#include "lib/base/time.h"
 #include "node/membership/clocks.h"
-#include "wire/peer.h"
+#include "pool/wire/peer.h"
 
 struct node_link;
 struct node_peers;

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_process.h"
-#include "os/os_supervisor.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_supervisor.h"
 #include "wg/bridge/frame.h"
 
 enum {

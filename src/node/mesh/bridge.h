@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/facts.h"
+#include "lib/model/facts.h"
 #include "node/pool/options.h"
 #include "vm/host/vm_host.h"
 #include "wg/bridge/control.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "node/mesh/bridge.h"
 #include "node/pool/pool.h"
 

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/facts.h"
-#include "base/id.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
 #include "wg/bridge/fallback.h"
 
 struct node_pool;

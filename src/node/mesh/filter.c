@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/rights.h"
+#include "pool/admission/admission.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_nft_table.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_nft_table.h"
 #include "vm/net/vm_nic.h"
 #include "vm/net/vm_tap.h"
 

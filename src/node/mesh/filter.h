@@ -12,7 +12,7 @@
  * only IPv6 in the mesh.
  *
  * The rules are loaded before the mesh interface is up, and stay when ppn-node ends. If other
- * software removes them, they are loaded again at once (os/os_nft_table.h). Until then the mesh
+ * software removes them, they are loaded again at once (lib/os/os_nft_table.h). Until then the mesh
  * stays up, because an admin may have no other access to this machine, and the node has the
  * problem `mesh-unfiltered`.
  *
@@ -23,8 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/limits.h"
+#include "lib/base/error.h"
+#include "lib/base/limits.h"
 
 struct node_pool;
 struct node_filter;

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/endpoint.h"
-#include "base/step.h"
+#include "pool/admission/admission.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/step.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/pool.h"
 

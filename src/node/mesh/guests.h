@@ -4,7 +4,7 @@
 /* Reads the VMs' address ranges from the log, for the mesh interface. The interface gets no IPv4
  * address if a network of this machine overlaps the range. A plain mesh gets no ranges. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "wg/device.h"
 
 struct node_pool;

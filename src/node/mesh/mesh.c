@@ -5,17 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "pool/admission/admission.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/mesh/guests.h"
 #include "node/mesh/networks.h"
 #include "node/mesh/paths.h"
 #include "node/mesh/paths_members.h"
 #include "node/pool/pool.h"
-#include "os/os_net.h"
-#include "os/os_random.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_random.h"
 
 enum { VPN_SINGLES_MAX = 2 * WG_DEVICES_MAX };
 
@@ -373,6 +373,16 @@ void node_mesh_resumed(struct node_mesh *mesh)
 {
     look_at_networks(mesh);
     node_paths_network_changed(mesh->paths);
+}
+
+void node_mesh_gossip(struct node_mesh *mesh, const struct ppn_node_id *id, enum path_gossip gossip)
+{
+    node_paths_gossip(mesh->paths, id, gossip);
+}
+
+void node_mesh_probe(struct node_mesh *mesh, const struct ppn_node_id *id)
+{
+    node_paths_probe(mesh->paths, id);
 }
 
 /* ---- for other parts of the node ---- */

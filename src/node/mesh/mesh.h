@@ -5,9 +5,9 @@
  * the best endpoint. Endpoints come from the members' profiles, from the seed, and from earlier
  * connections. */
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/slice.h"
 #include "wg/device.h"
 #include "wg/path.h"
 #include "wg/wg.h"
@@ -112,6 +112,10 @@ void node_mesh_lead(struct node_mesh *mesh, const struct ppn_node_id *id,
                     const struct ppn_endpoint *lead);
 /* The machine slept: its addresses may have changed, and no path is proven any more. */
 void node_mesh_resumed(struct node_mesh *mesh);
+/* Gossip probes replace most pings on a quiet path. */
+void node_mesh_gossip(struct node_mesh *mesh, const struct ppn_node_id *id, enum path_gossip gossip);
+/* Pings the paths to a member at the full rate, as if it had sent a probe request. */
+void node_mesh_probe(struct node_mesh *mesh, const struct ppn_node_id *id);
 
 /* Why the VMs of this machine have no IPv4 addresses in the mesh, and how to fix it.
  * NULL: they have addresses, or there is no mesh. */

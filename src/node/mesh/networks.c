@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 
 bool node_networks_read(struct node_networks *networks, const char *mesh_interface)
 {

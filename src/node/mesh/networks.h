@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "admission/entry.h"
-#include "os/os_net.h"
+#include "pool/admission/entry.h"
+#include "lib/os/os_net.h"
 #include "wg/path.h"
 
 enum { NODE_NETWORKS_MAX = 32 };

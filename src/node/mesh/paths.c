@@ -4,17 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/mesh/fallback.h"
 #include "node/mesh/paths_members.h"
 #include "node/mesh/paths_step.h"
 #include "node/mesh/probe_requests.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_random.h"
-#include "os/os_raw_udp.h"
-#include "wire/path.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_raw_udp.h"
+#include "pool/wire/path.h"
 
 enum {
     PROBE_REQUESTS_MS = 1000,
@@ -237,6 +237,23 @@ bool node_paths_blocked(const struct node_paths *paths)
             return false;
     }
     return count > 0;
+}
+
+void node_paths_gossip(struct node_paths *paths, const struct ppn_node_id *id,
+                       enum path_gossip gossip)
+{
+    struct member_path *member = node_paths_find(paths, id);
+    if (member == NULL)
+        return;
+
+    node_paths_step(paths, member, &(struct path_event){.kind = PATH_GOSSIP, .gossip = gossip});
+    node_paths_arm(paths);
+}
+
+void node_paths_probe(struct node_paths *paths, const struct ppn_node_id *id)
+{
+    if (paths != NULL)
+        on_probe_request(paths, id, false);
 }
 
 bool node_paths_ping(struct node_paths *paths, const struct ppn_node_id *id,

@@ -5,12 +5,12 @@
  * path packets and probe requests. The result goes to mesh.c, which alone changes the WireGuard
  * device. paths_members.h tells it the members and their endpoints. */
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
 #include "wg/path.h"
 #include "wg/wg.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 struct node_pool;
 struct node_networks;
@@ -39,6 +39,10 @@ void node_paths_close(struct node_paths *paths);
 /* There is a new mesh interface: opens the sockets on it again. */
 void node_paths_rebind(struct node_paths *paths);
 
+/* See node_mesh_gossip and node_mesh_probe. */
+void node_paths_gossip(struct node_paths *paths, const struct ppn_node_id *id,
+                       enum path_gossip gossip);
+void node_paths_probe(struct node_paths *paths, const struct ppn_node_id *id);
 /* See node_mesh_ping. */
 bool node_paths_ping(struct node_paths *paths, const struct ppn_node_id *id,
                      const struct ppn_endpoint *to, bool relay, uint64_t nonce);

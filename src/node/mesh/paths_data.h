@@ -6,13 +6,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/facts.h"
-#include "base/id.h"
-#include "os/os_loop.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/os/os_loop.h"
 #include "wg/path.h"
 #include "wg/path_replay_window.h"
 #include "wg/wg.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 /* Members beyond this number get no pings. path_next_endpoint chooses their endpoint. */
 enum { NODE_PATHS_MAX = 256 };

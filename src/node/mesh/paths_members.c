@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/mesh/fallback.h"
 #include "node/mesh/networks.h"
 #include "node/mesh/paths_step.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_random.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_random.h"
 
 /* ---- the candidates of a member ---- */
 
@@ -68,6 +68,7 @@ static void offer(struct node_paths *paths, struct member_path *member)
         relays++;
     }
     add_bridges(paths, member, list, &event.candidates.count);
+    event.candidates.behind_nat = paths->behind_nat;
     node_paths_step(paths, member, &event);
 }
 

@@ -3,8 +3,8 @@
 
 /* Gives the members and their endpoints to the path cores. */
 
-#include "base/facts.h"
-#include "base/id.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
 #include "wg/wg.h"
 
 struct node_paths;

@@ -3,15 +3,15 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/mesh/fallback.h"
 #include "node/mesh/probe_requests.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_clock.h"
-#include "os/os_raw_udp.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_raw_udp.h"
 
 _Static_assert((int)PATH_MTU_MAX == (int)WG_MTU && (int)PATH_MTU_MIN == (int)WG_MTU_MIN,
                "the path core and the interface have the same limits");

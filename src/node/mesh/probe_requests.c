@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/limits.h"
+#include "lib/base/assert.h"
+#include "lib/base/limits.h"
 #include "node/pool/pool.h"
-#include "os/os_udp.h"
-#include "wire/path.h"
+#include "lib/os/os_udp.h"
+#include "pool/wire/path.h"
 
 struct node_probe_requests {
     const struct node_pool *pool;

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/error.h"
-#include "base/id.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
 
 struct node_pool;
 struct node_probe_requests;

@@ -6,17 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/log.h"
+#include "pool/admission/admission.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/mesh/bridge.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
-#include "os/os_process.h"
-#include "os/os_supervisor.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_supervisor.h"
 #include "vm/host/vm_host.h"
 #include "wg/relay/control.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 enum {
     KEYS_PER_TURN = 16, /* each needs an X25519; together under 2 ms */

@@ -5,7 +5,7 @@
  * public address. Starts it again when it ends, and ends it when the right ends. The process is
  * told the members' tags and the keys of their packets to the relay. It gets no other secret. */
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "wg/bridge/control.h"
 #include "wg/relay/relay.h"
 

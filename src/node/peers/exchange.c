@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/peers/peers_internal.h"
 
 void node_exchange_end(struct node_exchange *exchange, enum ppn_error reason, const char *text)

@@ -2,12 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
 #include "node/peers/peer_proof.h"
 #include "node/peers/peers_internal.h"
-#include "os/os_frames.h"
-#include "os/os_random.h"
+#include "lib/os/os_frames.h"
+#include "lib/os/os_random.h"
 #include "ppn_version.h"
 
 enum { LENGTH = sizeof(uint32_t), HELD_MAX = 2 * PPN_FRAME_MAX };

@@ -4,7 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 static const char domain[] = "ppn-peer-1";
 

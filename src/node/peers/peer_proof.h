@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "wire/peer.h"
+#include "lib/base/id.h"
+#include "pool/wire/peer.h"
 
 struct node_proof_side {
     struct ppn_node_id id;

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/peers/peers_internal.h"
-#include "os/os_address.h"
-#include "os/os_poll.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_poll.h"
 
 enum { PING_S = NODE_LINK_IDLE_S / 3 };
 
@@ -105,11 +105,15 @@ static struct os_frames_config frames_config(struct node_link *link)
     };
 }
 
+/* A segment is no larger than a gossip datagram, whose header is 12 bytes shorter. So a member that
+ * looks alive also gets the log, even if its link drops larger packets. */
+enum { SEGMENT_MAX = PPN_DATAGRAM_MAX - 12 };
+
 static enum ppn_error dial(struct node_peers *peers, const struct ppn_node_id *to,
                            struct node_link **out)
 {
     struct node_link *link;
-    struct os_stream_target target = {.to.port = PPN_PORT_PEER};
+    struct os_stream_target target = {.to.port = PPN_PORT_PEER, .segment_max = SEGMENT_MAX};
     struct ppn_failure failure = {0};
     struct gossip_member seen;
     if (!node_member_address(peers->pool, to, target.to.address))

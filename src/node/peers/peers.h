@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* TCP connections to other members inside the mesh. They carry the frames of wire/peer.h. WireGuard
+/* TCP connections to other members inside the mesh. They carry the frames of pool/wire/peer.h. WireGuard
  * guarantees that the source address belongs to the machine. A signature on each connection proves
  * that the sender is ppn-node and not another program there.
  *
@@ -11,12 +11,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/time.h"
-#include "os/os_frames.h"
-#include "os/os_loop.h"
-#include "wire/peer.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
+#include "lib/os/os_frames.h"
+#include "lib/os/os_loop.h"
+#include "pool/wire/peer.h"
 
 struct node_pool;
 struct node_peers;

@@ -8,7 +8,7 @@
 #include "node/peers/peers.h"
 #include "node/peers/refusals.h"
 #include "node/pool/pool.h"
-#include "os/os_stream.h"
+#include "lib/os/os_stream.h"
 
 struct node_link {
     struct node_peers *peers;

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
 
 enum {
     NODE_REFUSALS_MAX = 32,    /* members that are remembered; more are not */

@@ -69,7 +69,7 @@ struct node_flows {
     struct node_vpn *vpn;
     struct node_state_keys *state_keys;
     struct node_upgrade *upgrade;
-    const struct node_reboot_hook *reboot_hook; /* of the upgrade; see move/drain.h */
+    const struct node_reboot_hook *reboot_hook; /* of the upgrade; see services/move/drain.h */
 
     struct node_events *events;
     struct node_event_poller *poller;

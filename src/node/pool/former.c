@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "node/pool/former.h"
 
-#include "admission/admission.h"
-#include "admission/explain.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/explain.h"
 
 const char *node_former_name(const struct node_pool *pool, const struct ppn_node_id *id,
                              char scratch[static PPN_FINGERPRINT_TEXT])
@@ -24,6 +24,14 @@ const char *node_successor_name(const struct node_pool *pool, const struct ppn_n
             return member.name;
     }
     return NULL;
+}
+
+const char *node_successor_of_name(const struct node_pool *pool, const char *name)
+{
+    struct ppn_node_id id;
+    return name[0] != '\0' && admission_node_find(pool->log, name, &id)
+               ? node_successor_name(pool, &id)
+               : NULL;
 }
 
 bool node_member_is_online(const struct node_pool *pool, const struct ppn_node_id *id)

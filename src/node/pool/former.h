@@ -13,5 +13,8 @@ const char *node_former_name(const struct node_pool *pool, const struct ppn_node
 /* The name of the other member that has replaced this node (ppn admit --replaces), or NULL. */
 const char *node_successor_name(const struct node_pool *pool, const struct ppn_node_id *id);
 
+/* The same for the last node that had this name. */
+const char *node_successor_of_name(const struct node_pool *pool, const char *name);
+
 /* Whether this member may be running. Shortly after this node's start, every member may. */
 bool node_member_is_online(const struct node_pool *pool, const struct ppn_node_id *id);

@@ -3,9 +3,9 @@
 
 /* The network's range of IPv4 addresses for guests, and the networks of this machine. Pure. */
 
-#include "admission/blocks.h"
-#include "base/error.h"
-#include "os/os_net.h"
+#include "pool/admission/blocks.h"
+#include "lib/base/error.h"
+#include "lib/os/os_net.h"
 
 enum { NODE_RANGE_TEXT = 20 }; /* "198.18.0.0/15" and NUL, with room */
 

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/assert.h"
-#include "base/step.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 
 _Static_assert(NODE_SECRET_SIZE == crypto_sign_SECRETKEYBYTES, "Ed25519 as libsodium keeps it");
 _Static_assert(PPN_ID_SIZE == crypto_sign_PUBLICKEYBYTES, "a node id is a public key");

@@ -8,9 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admission/crypto.h"
-#include "base/error.h"
-#include "base/id.h"
+#include "pool/admission/crypto.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
 
 enum { NODE_SECRET_SIZE = 64, NODE_WG_KEY_SIZE = 32 };
 

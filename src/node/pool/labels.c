@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 #include "node/pool/pool.h"
-#include "wire/facts.h"
+#include "pool/wire/facts.h"
 
 static bool has(const struct admission_labels *given, const char *key)
 {

@@ -4,9 +4,9 @@
 /* A machine has labels that it gives itself, and labels that an admin gave it in the log. Every
  * node lets those of the log win, so a machine can neither remove nor change them. */
 
-#include "admission/entry.h"
-#include "base/facts.h"
-#include "base/vlan.h"
+#include "pool/admission/entry.h"
+#include "lib/model/facts.h"
+#include "lib/model/vlan.h"
 
 struct node_pool;
 struct wire_settings;

@@ -4,7 +4,7 @@
 /* Addresses that went with a VM to another member. They follow from the ownership records and the
  * log; the list in the pool is read once after each change of either. */
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 
 struct node_pool;
 

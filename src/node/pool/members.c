@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/endpoint.h"
+#include "pool/admission/admission.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/pool.h"
-#include "wire/facts.h"
+#include "pool/wire/facts.h"
 
 void node_guest_ranges(const struct node_pool *pool, uint8_t range4[static 16],
                        uint8_t *range4_bits, uint8_t network6[static 16])
@@ -147,16 +147,12 @@ struct ppn_load node_load_by_id(const struct node_pool *pool, const struct ppn_n
     return known ? load : (struct ppn_load){};
 }
 
-bool node_members_have(const struct node_pool *pool, ppn_feature_set features)
+bool node_member_has_features(const struct node_pool *pool, const struct ppn_node_id *member,
+                              ppn_feature_set features)
 {
     struct ppn_profile profile;
-    struct node_member member;
-
-    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
-        if (!ppn_node_id_equal(&member.id, &pool->identity.id) &&
-            node_profile_by_id(pool, &member.id, &profile) && (features & ~profile.features) != 0)
-            return false;
-    return true;
+    return ppn_node_id_equal(member, &pool->identity.id) ||
+           (node_profile_by_id(pool, member, &profile) && (features & ~profile.features) == 0);
 }
 
 bool node_profile_by_id(const struct node_pool *pool, const struct ppn_node_id *id,

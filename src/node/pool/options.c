@@ -2,22 +2,22 @@
 #include "node/pool/options.h"
 
 #include <errno.h>
+#include <getopt.h>
 #include <net/if.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/step.h"
-#include "input/address.h"
-#include "input/name.h"
-#include "input/size.h"
-#include "input/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/input/address.h"
+#include "lib/input/name.h"
+#include "lib/input/size.h"
+#include "lib/input/text.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/options_file.h"
-#include "os/os_options.h"
-#include "replica/core/replica_sync.h"
+#include "vm/replica/core/replica_sync.h"
 
 enum { KEY_MAX = 63, VALUE_MAX = 4095, PLACE_MAX = NODE_PATH_MAX + 16 };
 
@@ -539,7 +539,7 @@ static int next_option(int argc, char **argv, int *index)
         distinct[i].val = OPTION_KEYED + i;
     }
 
-    int found = os_getopt("ppn-node", argc, argv, "", distinct, index);
+    int found = getopt_long(argc, argv, "", distinct, index);
     return found >= OPTION_KEYED ? long_options[*index].val : found;
 }
 
@@ -643,7 +643,7 @@ enum ppn_error node_options_parse(int argc, char **argv, struct node_options *op
         (options->seed_count > 0 || options->token[0] != '\0'))
         return ppn_fail(
             failure, PPN_ERROR_INVALID,
-            "--found creates a new pool, while --seed and --token join one: choose one");
+            "--create-pool creates a new pool, while --seed and --token join one: choose one");
     return error;
 }
 

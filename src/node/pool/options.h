@@ -7,12 +7,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admission/entry.h"
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/limits.h"
-#include "base/log.h"
-#include "base/name.h"
+#include "pool/admission/entry.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/limits.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
 
 enum { NODE_PATH_MAX = 255, NODE_HOST_MAX = 255, NODE_TOKEN_MAX = 2047, NODE_INTERFACE_MAX = 15 };
 enum { NODE_RELAY_PORTS_MAX = 1024, NODE_RELAY_PORTS_DEFAULT = 256 }; /* mailboxes */

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "admission/token.h"
-#include "base/step.h"
-#include "input/text.h"
+#include "lib/base/step.h"
+#include "lib/input/text.h"
+#include "pool/admission/token.h"
 
 static enum ppn_error read_stream(FILE *stream, const char *path, size_t max,
                                   struct node_options_file *file, struct ppn_failure *failure)
@@ -102,9 +102,10 @@ static enum ppn_error invite_of_file(const char *path, FILE *stream, char *invit
     struct ppn_writer text = ppn_writer(malloc(capacity), capacity);
     error = ppn_fail(&cause, PPN_ERROR_NO_MEMORY, "cannot be read: out of memory");
     if (text.data != NULL) {
-        input_text(ppn_slice(file.bytes, file.size), &text);
-        error = input_invite(ppn_written(&text), check_invite, invite, &line, &cause);
-        sodium_memzero(text.data, text.size);
+        error = input_text(ppn_slice(file.bytes, file.size), &text, &cause);
+        if (error == PPN_OK)
+            error = input_invite(ppn_written(&text), check_invite, invite, &line, &cause);
+        sodium_memzero(text.data, capacity);
     }
     sodium_memzero(file.bytes, file.size);
     free(file.bytes);

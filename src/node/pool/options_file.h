@@ -4,10 +4,8 @@
 /* The file access that parsing the options of ppn-node needs: reading the settings file, testing
  * whether a path exists, and reading the invite. */
 
-#include <stdbool.h>
-
-#include "input/invite.h"
-#include "input/setting.h"
+#include "lib/input/invite.h"
+#include "lib/input/setting.h"
 
 struct node_options_file {
     uint8_t *bytes; /* the caller frees these bytes */

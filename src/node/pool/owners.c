@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "node/pool/owners.h"
 
-#include "admission/admission.h"
 #include "node/pool/pool.h"
-#include "ownership/table.h"
+#include "pool/admission/admission.h"
+#include "pool/ownership/table.h"
 
 static bool is_overruled(const struct node_pool *pool, const struct ppn_ownership_record *record)
 {

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads the ownership records that are in force (base/ownership.h). A VM without a record is on the
+/* Reads the ownership records that are in force (lib/model/ownership.h). A VM without a record is on the
  * node that its assignment or the log names; a record overrides both. The node ids in a record may
  * be earlier identities (node_member_now), or no longer belong to a member.
  *
  * A record is valid until control returns to the loop. node/vms/ownership.h reports changes. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/ownership.h"
+#include "lib/model/ownership.h"
 
 struct node_pool;
 

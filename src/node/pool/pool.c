@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 
 void node_tell_self(const struct node_pool *pool)
 {

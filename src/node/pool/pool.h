@@ -8,19 +8,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/rights.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/model/rights.h"
+#include "lib/base/time.h"
 #include "gossip/gossip.h"
 #include "node/pool/identity.h"
 #include "node/pool/options.h"
-#include "os/os_loop.h"
-#include "os/os_worker.h"
-#include "store/store.h"
-#include "wire/stored.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_worker.h"
+#include "lib/store/store.h"
+#include "pool/wire/stored.h"
 
 struct admission;
 struct admission_loan;
@@ -71,13 +71,13 @@ struct node_pool {
     bool log_latest;              /* node_log_latest */
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
-    const struct ppn_node_id *blocked_devices; /* by devices/api/device_blocks.c */
+    const struct ppn_node_id *blocked_devices; /* by services/devices/api/device_blocks.c */
     uint32_t blocked_device_count;
     const struct ownership_table *owners;       /* owners.h; by node/vms/ownership.c */
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
-    struct ppn_node_id vpn_server;              /* by devices/vpn/vpn.c; zero: no member is that */
+    struct ppn_node_id vpn_server;              /* by services/devices/vpn/vpn.c; zero: no member is that */
     struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
-    struct ppn_load load;                       /* likewise; `router` by address/routers.c */
+    struct ppn_load load;                       /* likewise; `router` by services/address/routers.c */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
     bool battery_low;                           /* power.c: no VM may start */
     const struct problem_kvm *kvm;              /* by daemon/kvm.c, or NULL */
@@ -163,7 +163,7 @@ struct node_device {
     uint8_t guests4[16], guests6[16]; /* its addresses, among that member's guests; zero: none */
     char name[PPN_NAME_MAX + 1];
     uint32_t may;    /* enum admission_may */
-    uint64_t person; /* devices/people/people.h; 0: it is nobody's, and reaches all VMs */
+    uint64_t person; /* services/devices/people/people.h; 0: it is nobody's, and reaches all VMs */
     bool vpn;        /* its `node` is the pool's vpn_server, and its addresses are no member's */
 };
 /* Whether this node serves it the page: it has a right or is a person's, it has an IPv4 address,
@@ -185,8 +185,9 @@ enum ppn_error node_gossip_member(const struct node_pool *pool, const struct ppn
 /* Decode the profile or load of a member. False: it never sent one. */
 bool node_member_profile(const struct gossip_member *member, struct ppn_profile *profile);
 bool node_member_load(const struct gossip_member *member, struct ppn_load *load);
-/* Whether no member is known to lack one of these features. Machines that are off count too. */
-bool node_members_have(const struct node_pool *pool, ppn_feature_set features);
+/* Whether the member has announced all these features. */
+bool node_member_has_features(const struct node_pool *pool, const struct ppn_node_id *member,
+                              ppn_feature_set features);
 /* The profile that a member sent; for this node, the present profile. */
 bool node_profile_by_id(const struct node_pool *pool, const struct ppn_node_id *id,
                         struct ppn_profile *profile);

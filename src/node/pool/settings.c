@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_file.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_file.h"
 #include "ppn_version.h"
 
 static const char settings_key[] = "settings";

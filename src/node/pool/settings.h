@@ -3,9 +3,9 @@
 
 /* The settings that let this node restart without options. They are one row in the store. */
 
-#include "base/error.h"
-#include "store/store.h"
-#include "wire/stored.h"
+#include "lib/base/error.h"
+#include "lib/store/store.h"
+#include "pool/wire/stored.h"
 
 struct node_pool;
 

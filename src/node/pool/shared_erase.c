@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/text.h"
-#include "store/store_erase.h"
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/store/store_erase.h"
 
 enum { RETRY_S = 60 };
 

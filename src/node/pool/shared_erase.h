@@ -2,7 +2,7 @@
 #pragma once
 
 /* Rewrites the store after secrets have left some shared settings, because it keeps replaced values
- * in its free pages (store/store_erase.h).
+ * in its free pages (lib/store/store_erase.h).
  *
  *   the state changes -> due -> the settings are on the disk -> running -> done
  *

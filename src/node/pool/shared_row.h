@@ -4,8 +4,8 @@
 /* A record of a shared setting in memory, with its parsed value and history. Only
  * shared_settings.c uses it. */
 
-#include "shared/core/shared_merge.h"
-#include "wire/shared.h"
+#include "pool/shared/shared_merge.h"
+#include "pool/wire/shared.h"
 
 struct node_pool;
 
@@ -13,7 +13,6 @@ struct shared_row {
     struct wire_shared record;     /* its slices point into `bytes` */
     struct shared_version version; /* all NULL if the value is withheld */
     bool unwritten;
-    bool beyond_legacy; /* its name was added after an older version's limit was reached */
     uint8_t bytes[];
 };
 

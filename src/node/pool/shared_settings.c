@@ -5,24 +5,23 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/step.h"
-#include "base/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/base/text.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_row.h"
-#include "os/os_clock.h"
-#include "shared/core/shared_conflicts.h"
+#include "pool/admission/admission.h"
+#include "pool/shared/shared_conflicts.h"
 
-/* The records share the table META, because 0.2.0 does not open a store with a further table. */
+/* The records are in the table META. */
 static const char key_prefix[] = "shared:";
 
 enum {
     PREFIX_SIZE = sizeof(key_prefix) - 1,
     REWRITE_S = 10,
     WRITES_MAX = 256,
-    LEGACY_MEMBERS_MAX = 64, /* further members are recorded once these are upgraded */
     /* A revision is at most 2^44 times the number of log entries. If a member has used the highest
      * revision, revoking it adds an entry, and so raises the limit. Clocks in ms stay below 2^43
      * for centuries. */
@@ -49,7 +48,6 @@ struct node_shared {
     struct os_closure changed;
     struct os_timer rewrite;
     bool synced;
-    struct ppn_node_id legacy[LEGACY_MEMBERS_MAX]; /* unused entries are zero */
 };
 
 bool node_shared_trusted(const struct node_pool *pool, const struct ppn_node_id *member)
@@ -98,18 +96,12 @@ bool node_shared_lacks(const struct node_shared *shared, const struct wire_share
     return is_higher(record, find(shared, record->name));
 }
 
-static bool is_beyond_legacy(const struct node_shared *shared, const struct shared_row *had)
-{
-    return had != NULL ? had->beyond_legacy : shared->count >= WIRE_SHARED_LEGACY_NAMES_MAX;
-}
-
 /* Puts the row into the table, which then owns it. If the table is full, this frees the row and
  * returns false. */
 static bool put(struct node_shared *shared, struct shared_row *row)
 {
     uint32_t at = seek(shared, row->record.name);
     struct shared_row *had = find(shared, row->record.name);
-    row->beyond_legacy = is_beyond_legacy(shared, had);
     if (had == NULL) {
         void *grown =
             shared->count < NODE_SHARED_NAMES_MAX
@@ -141,7 +133,7 @@ bool node_shared_next(const struct node_shared *shared, const char *prefix, uint
     while (*cursor < shared->count) {
         const struct shared_row *row = shared->rows[(*cursor)++];
         const struct wire_shared *record = &row->record;
-        if (strncmp(record->name, prefix, strlen(prefix)) != 0 || wire_shared_removed(record))
+        if (!ppn_begins(record->name, prefix) || wire_shared_removed(record))
             continue;
         *entry = (struct node_shared_entry){record->name, row->version.value,
                                             record->for_all ? NODE_SHARED_ALL : NODE_SHARED_PRIVATE,
@@ -158,37 +150,9 @@ uint32_t node_shared_count(const struct node_shared *shared)
     return shared->count;
 }
 
-void node_shared_note_legacy(struct node_shared *shared, const struct ppn_node_id *member,
-                             bool legacy)
-{
-    struct ppn_node_id *slot = NULL;
-    for (size_t i = 0; i < LEGACY_MEMBERS_MAX; i++) {
-        struct ppn_node_id *at = &shared->legacy[i];
-        if (ppn_node_id_equal(at, member) || (slot == NULL && ppn_node_id_is_zero(at)))
-            slot = at;
-    }
-    if (slot != NULL)
-        *slot = legacy ? *member : (struct ppn_node_id){0};
-}
-
-const struct ppn_node_id *node_shared_legacy_member(const struct node_shared *shared,
-                                                    const struct ppn_node_id *only)
-{
-    struct node_member member;
-    for (size_t i = 0; i < LEGACY_MEMBERS_MAX; i++) {
-        const struct ppn_node_id *id = &shared->legacy[i];
-        if ((only == NULL || ppn_node_id_equal(id, only)) &&
-            node_member_by_id(shared->pool, id, &member))
-            return id;
-    }
-    return NULL;
-}
-
 static enum ppn_error check_capacity(const struct node_shared *shared, const char *name,
                                      struct ppn_failure *failure)
 {
-    char scratch[PPN_FINGERPRINT_TEXT];
-    const struct ppn_node_id *legacy = node_shared_legacy_member(shared, NULL);
     bool ordinary = ppn_begins(name, "person/") || ppn_begins(name, "annotations/") ||
                     ppn_begins(name, "alerts/") || ppn_begins(name, "app-counters/");
     bool block = ppn_begins(name, NODE_SHARED_BLOCK_PREFIX);
@@ -204,12 +168,6 @@ static enum ppn_error check_capacity(const struct node_shared *shared, const cha
                         "the pool has reached its limit of %u settings, and removed ones count "
                         "too; you can still change the existing ones",
                         limit);
-    if (ordinary && legacy != NULL && shared->count >= NODE_SHARED_LEGACY_ORDINARY_MAX)
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "the pool has reached the limit of %d settings that applies while %s runs "
-                        "an older version of PPN; upgrade that machine",
-                        NODE_SHARED_LEGACY_ORDINARY_MAX,
-                        node_member_name(shared->pool, legacy, scratch));
     return PPN_OK;
 }
 
@@ -290,14 +248,11 @@ static struct write *submit(struct node_shared *shared, const struct wire_shared
     struct ppn_writer writer = ppn_writer(bytes, capacity);
     enum ppn_error error = wire_shared_encode(record, &writer);
     PPN_ASSERT(error == PPN_OK);
-    /* After a rollback, an older version loads only as many keys as fit, so the names beyond its
-     * limit must sort last. */
-    bool beyond = is_beyond_legacy(shared, find(shared, record->name));
     store_batch_init(&batch);
-    /* An earlier value under the name's other key may be a secret. */
-    (void)snprintf(key, sizeof(key), "%s%s%s", key_prefix, beyond ? "" : "~", record->name);
+    /* Releases up to 0.6.0 store some names after a '~'. That earlier value may be a secret. */
+    (void)snprintf(key, sizeof(key), "%s~%s", key_prefix, record->name);
     store_batch_delete(&batch, STORE_META, ppn_slice(key, strlen(key)));
-    (void)snprintf(key, sizeof(key), "%s%s%s", key_prefix, beyond ? "~" : "", record->name);
+    (void)snprintf(key, sizeof(key), "%s%s", key_prefix, record->name);
     store_batch_put(&batch, STORE_META, ppn_slice(key, strlen(key)), ppn_written(&writer));
     store_commit(shared->pool->store, &batch, on_written, write);
     free(bytes);
@@ -694,10 +649,9 @@ static void tell_changed(void *context)
     }
 }
 
-static bool load(void *context, struct ppn_slice key, struct ppn_slice value, enum ppn_error error)
+static bool load(void *context, struct ppn_slice, struct ppn_slice value, enum ppn_error error)
 {
     struct wire_shared record;
-    (void)key;
     bool sound = error == PPN_OK && wire_shared_decode(value, &record) == PPN_OK;
     if (sound && !node_shared_lacks(context, &record))
         return true; /* the name is stored under both of its keys */

@@ -17,7 +17,7 @@
  *   3. A change is on its signer's disk before anyone sees it, including the signer.
  *   4. Members that can reach each other, even indirectly, eventually have the same records.
  *   5. A trusted member never drops a record for one that does not include its changes. It signs
- *      their merge instead (shared/core/shared_merge.h), by the rules in daemon/shared_kinds.c.
+ *      their merge instead (pool/shared/shared_merge.h), by the rules in daemon/shared_kinds.c.
  *
  *   failure                          result
  *   the signer's disk is full        the set fails, and nothing has changed
@@ -28,15 +28,13 @@
  *   a member runs 0.6.0              its records have no history, and replace all earlier changes
  *   a stored record is damaged       it is skipped, and other members send it again
  *   the signer is revoked            its records stay; a trusted member can replace them
- *   a member runs 0.2.0              it has no settings, and passes none on
- *   a member holds only 1,024 names  it gets changes of those, but no further name; an alarm says so
  *
  * Values may hold secrets. Keep them out of logs, argument lists and answers of the API. */
 
 #include <jansson.h>
 
-#include "base/error.h"
-#include "wire/shared.h"
+#include "lib/base/error.h"
+#include "pool/wire/shared.h"
 
 struct node_pool;
 struct node_shared;
@@ -50,8 +48,7 @@ enum {
      * what PPN needs to run and to recover. People, notes and alert channels cannot use either
      * reserve. */
     NODE_SHARED_RESERVE = 512,
-    NODE_SHARED_ORDINARY_MAX = NODE_SHARED_NAMES_MAX - 2 * NODE_SHARED_RESERVE,
-    NODE_SHARED_LEGACY_ORDINARY_MAX = 960 /* while any member has the old limit (wire/shared.h) */
+    NODE_SHARED_ORDINARY_MAX = NODE_SHARED_NAMES_MAX - 2 * NODE_SHARED_RESERVE
 };
 
 #define NODE_SHARED_BLOCK_PREFIX "blocked-device/"
@@ -88,10 +85,6 @@ bool node_shared_next(const struct node_shared *shared, const char *prefix, uint
 bool node_shared_synced(const struct node_shared *shared);
 bool node_shared_trusted(const struct node_pool *pool, const struct ppn_node_id *member);
 uint32_t node_shared_count(const struct node_shared *shared);
-/* Returns a member whose last summary was in the legacy format, or NULL. If `only` is given, only
- * that member is considered. */
-const struct ppn_node_id *node_shared_legacy_member(const struct node_shared *shared,
-                                                    const struct ppn_node_id *only);
 
 /* ---- writing ---- */
 
@@ -136,8 +129,6 @@ void node_shared_unwatch(struct node_shared *shared, const struct node_shared_wa
 bool node_shared_record(const struct node_shared *shared, uint32_t index,
                         const struct ppn_node_id *member, struct wire_shared *record);
 bool node_shared_lacks(const struct node_shared *shared, const struct wire_shared *record);
-void node_shared_note_legacy(struct node_shared *shared, const struct ppn_node_id *member,
-                             bool legacy);
 /* Whether accepting `record` would lose a change, because this member is not trusted to merge.
  * `own` is then the record to send to the sender first, which merges the two. */
 bool node_shared_would_lose(const struct node_shared *shared, const struct ppn_node_id *sender,

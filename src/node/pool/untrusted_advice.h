@@ -5,8 +5,8 @@
  * advice. So a member that is rented or does not have `operate` may only advise a read-only action,
  * or a harmless action on that same VM. */
 
-#include "base/advice.h"
-#include "base/vm.h"
+#include "lib/base/advice.h"
+#include "lib/model/vm.h"
 
 struct node_pool;
 

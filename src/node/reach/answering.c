@@ -3,9 +3,10 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "node/pool/rented.h"
 #include "node/vms/vm_owner.h"
 
 struct node_lan node_publication_lan(const struct ppn_publication *publication)
@@ -82,9 +83,8 @@ static bool can_answer(const struct node_pool *pool, const struct ppn_publicatio
 static bool is_own_in(const struct node_pool *pool, const struct node_lan *lan,
                       const struct ppn_node_id *id, struct ppn_profile *profile)
 {
-    struct node_member member;
-    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0 &&
-           !node_router_closes(pool, id) && node_profile_by_id(pool, id, profile) &&
+    return node_member_is_own(pool, id) && !node_router_closes(pool, id) &&
+           node_profile_by_id(pool, id, profile) &&
            node_lan_in(lan, profile, profile);
 }
 

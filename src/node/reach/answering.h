@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
 #include "node/reach/lan.h"
 
 struct node_member;

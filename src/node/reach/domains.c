@@ -7,17 +7,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/publication.h"
-#include "base/retry.h"
-#include "base/rights.h"
-#include "base/step.h"
+#include "lib/base/log.h"
+#include "lib/model/publication.h"
+#include "lib/base/retry.h"
+#include "lib/model/rights.h"
+#include "lib/base/step.h"
 #include "node/pool/pool.h"
-#include "os/os_file.h"
-#include "os/os_port.h"
-#include "os/os_process.h"
-#include "os/os_stream.h"
-#include "os/os_supervisor.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_port.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_stream.h"
+#include "lib/os/os_supervisor.h"
 
 #define HAPROXY "/usr/sbin/haproxy"
 

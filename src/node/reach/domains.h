@@ -9,7 +9,7 @@
  * If ppn-bridge uses port 443 for networks without UDP, it gives the port to haproxy. haproxy then
  * passes it all connections without a published name. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/reach/domains_text.h"
 #include "vm/host/vm_host.h"
 

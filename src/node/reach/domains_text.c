@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/publication.h"
-#include "os/os_address.h"
+#include "lib/model/publication.h"
+#include "lib/os/os_address.h"
 
 /* A connection takes 32 KiB: 64 MiB for all of them. One client may have a quarter of the
  * connections. With IPv6, a whole /64 counts as one client. Without client-fin, a client that

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 
 enum {
     NODE_DOMAINS_HTTPS_FD = 3, /* the open ports, in haproxy */

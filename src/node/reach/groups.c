@@ -4,9 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/rights.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/model/rights.h"
+#include "node/pool/rented.h"
 #include "node/reach/lan_vlans.h"
 #include "node/reach/outbound.h"
 #include "node/reach/transit.h"
@@ -67,13 +68,6 @@ static struct vm_block addresses(const struct ppn_vm_info *info)
     return block;
 }
 
-/* The VMs of rented machines reach nobody. */
-static bool is_rented(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    struct node_member member;
-    return !node_member_by_id(pool, id, &member) || (member.rights & PPN_RIGHT_RENTED) != 0;
-}
-
 static void note_regrouped(struct search *search, const struct ppn_vm_info *info)
 {
     if (is_regrouped(info) && search->regrouped_count < VM_REGROUPED_MAX)
@@ -112,7 +106,7 @@ static bool note_own(void *context, const struct node_vm *vm)
 static bool match_one(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
-    if (is_rented(search->pool, &vm->node))
+    if (!node_member_is_own(search->pool, &vm->node))
         return true;
     if (!ppn_node_id_equal(&vm->node, search->machine))
         note_regrouped(search, &vm->info);
@@ -175,7 +169,8 @@ enum node_link_between node_groups_link(const struct node_pool *pool, const stru
 {
     if (!share_group(&a->info, &b->info))
         return NODE_VMS_UNRELATED;
-    if (is_rented(pool, &a->node) || is_rented(pool, &b->node))
+    /* The VMs of rented machines reach nobody. */
+    if (!node_member_is_own(pool, &a->node) || !node_member_is_own(pool, &b->node))
         return NODE_VMS_RENTED;
     return is_admitted(pool, a, b) && is_admitted(pool, b, a) ? NODE_VMS_LINKED : NODE_VMS_UNSEEN;
 }

@@ -5,7 +5,7 @@
  * the VMs whose group was changed, so that their number misleads. Addresses and groups come from
  * the VM lists of all members. vm_group_rules.h makes the firewall rules. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/pool/pool.h"
 
 struct node_directory;

@@ -22,10 +22,9 @@
  *   wg fails                             trust does not rise until it works
  *   a crash in between                   the next start gives `wanted` to both at once */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "vm/net/vm_pool.h"
 
 /* The address of a moved VM. Its current machine and its home machine each count as trusted if they

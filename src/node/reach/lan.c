@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/hash.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/hash.h"
 
 enum { BITS_MIN = 8, BITS_MAX = 28 };
 

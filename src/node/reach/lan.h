@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/facts.h"
-#include "base/id.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
 
 struct node_lan {
     uint8_t address[16]; /* IPv4 mapped */

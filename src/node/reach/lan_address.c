@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_arp.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_arp.h"
 #include "vm/net/vm_tap.h"
 
 enum { TRIES_MAX = 16 };

@@ -4,10 +4,10 @@
 /* LAN addresses for published ports. Finds a free address, and answers for the addresses that lan.h
  * assigns to this machine. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/reach/lan.h"
-#include "os/os_loop.h"
-#include "os/os_net.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_net.h"
 
 struct node_pool;
 struct os_arp;

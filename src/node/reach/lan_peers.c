@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/reach/lan_peers.h"
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/pool.h"
 #include "placement/placement.h"
 #include "vm/net/vm_nic.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/reach/lan_vlans.h"
 
-#include "base/vlan.h"
+#include "lib/model/vlan.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"

@@ -5,15 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/features.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
 #include "node/vms/outbound_lan.h"
 #include "node/vms/vm_owner.h"
-#include "os/os_address.h"
 
 struct move {
     const struct node_pool *pool;
@@ -42,43 +41,6 @@ note(const struct move *move, struct ppn_advice advice, const char *format, ...)
 static bool is_rented(const struct node_member *member)
 {
     return (member->rights & PPN_RIGHT_RENTED) != 0;
-}
-
-/* Whether the member must learn of the move. Release 0.2.0 cannot, and would keep sending to the
- * old machine. A rented member matters only if it publishes the VM, because it cannot otherwise
- * reach the VMs of other machines. */
-static bool must_follow(const struct move *move, const struct node_member *member)
-{
-    bool answers = false;
-    for (uint32_t i = 0; i < move->config->publication_count; i++)
-        answers |= node_member_was(move->pool, &member->id, &move->config->publications[i].node);
-    return answers || !is_rented(member);
-}
-
-static enum ppn_error check_members(const struct move *move)
-{
-    const struct node_pool *pool = move->pool;
-    const char *absent = NULL;
-    struct node_member member;
-    uint32_t cursor = 0;
-    while (node_member_next(pool, &cursor, &member)) {
-        struct ppn_profile profile;
-        if (!node_profile_by_id(pool, &member.id, &profile) ||
-            (profile.features & PPN_FEATURE_MOVE) != 0 || !must_follow(move, &member))
-            continue;
-        if (node_member_alive(pool, &member.id))
-            return ppn_fail(move->failure, PPN_ERROR_VERSION,
-                            "%s runs an older version of PPN, and would not reach %s after a move; "
-                            "upgrade PPN on %s first",
-                            member.name, move->config->name, member.name);
-        absent = member.name;
-    }
-    if (absent != NULL)
-        note(move, PPN_CAUSE(NONE),
-             "%s is offline and runs an older version of PPN: it can reach %s again once it is "
-             "upgraded",
-             absent, move->config->name);
-    return PPN_OK;
 }
 
 static void note_location(const struct move *move)
@@ -221,6 +183,5 @@ enum ppn_error node_reach_movable(const struct node_pool *pool, const struct nod
              "%s has no IPv4 addresses for VMs: other machines reach %s by IPv6 only",
              move.target.name, config->name);
     note_location(&move);
-    enum ppn_error error = check_members(&move);
-    return error != PPN_OK ? error : check_ports(&move);
+    return check_ports(&move);
 }

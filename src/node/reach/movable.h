@@ -9,8 +9,8 @@
 
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/publication.h"
+#include "lib/base/error.h"
+#include "lib/model/publication.h"
 
 struct node_pool;
 struct node_vm;

@@ -7,17 +7,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
 #include "node/reach/names_text.h"
 #include "node/reach/transit.h"
 #include "node/vms/directory.h"
-#include "os/os_address.h"
-#include "os/os_file.h"
-#include "os/os_notify.h"
-#include "os/os_process.h"
-#include "os/os_supervisor.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_notify.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_supervisor.h"
 #include "vm/net/vm_nic.h"
 #include "vm/net/vm_tap.h"
 

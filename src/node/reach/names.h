@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
 
 struct node_directory;
 struct node_names;

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/rights.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/rights.h"
 #include "node/vms/directory.h"
-#include "os/os_address.h"
+#include "lib/os/os_address.h"
 
 bool node_names_may_shorten(const char *name, const struct ownership_listing *word)
 {

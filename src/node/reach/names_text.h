@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/name.h"
-#include "ownership/listing.h"
+#include "lib/base/name.h"
+#include "pool/ownership/listing.h"
 
 struct node_named_machine {
     const char *name;

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "node/reach/outbound.h"
 
-#include <string.h>
-
-#include "base/endpoint.h"
-#include "base/rights.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
+#include "node/pool/rented.h"
 #include "node/reach/transit.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
@@ -55,18 +54,11 @@ static void add_member(struct search *search, const struct node_member *member)
     }
 }
 
-static bool is_own_machine(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    struct node_member member;
-
-    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0;
-}
-
 static bool add_vm(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
 
-    if (is_own_machine(search->pool, &vm->node))
+    if (node_member_is_own(search->pool, &vm->node))
         add_address(search, ppn_read_u32(vm->info.status.report.lan.address),
                     NODE_ADDRESS_OF_LAN_INTERFACE, vm->info.config.name);
     return true;
@@ -81,7 +73,7 @@ static void add_port(void *context, const struct ppn_publication *port,
     char id[PPN_UUID_TEXT];
     struct node_vm vm;
 
-    if (!is_own_machine(search->pool, host))
+    if (!node_member_is_own(search->pool, host))
         return;
 
     bool named =

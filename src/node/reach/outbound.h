@@ -3,8 +3,8 @@
 
 /* What the outbound rules of VMs need to know about the pool (docs/internals/firewall.md). */
 
-#include "base/id.h"
-#include "base/name.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
 #include "vm/net/vm_ranges.h"
 
 struct node_directory;

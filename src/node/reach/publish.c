@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
 #include "node/reach/domains.h"
@@ -17,7 +17,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
 #include "node/vms/vm_owner.h"
-#include "os/os_port.h"
+#include "lib/os/os_port.h"
 
 enum { ANSWER_PATIENCE_S = 20, WRITE_PATIENCE_S = 10, WRITE_POLL_MS = 10, JUDGINGS_MAX = 32 };
 

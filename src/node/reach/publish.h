@@ -10,8 +10,8 @@
  * free, or the VM's node finds a free LAN address. The second is signed: the VM's node stores it
  * with the VM. */
 
-#include "base/error.h"
-#include "base/publication.h"
+#include "lib/base/error.h"
+#include "lib/model/publication.h"
 #include "node/peers/peers.h"
 
 struct node_directory;

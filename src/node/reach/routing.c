@@ -4,12 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/pool/pool.h"
+#include "node/pool/rented.h"
 #include "node/reach/handover.h"
 #include "node/vms/own_vms.h"
+#include "pool/admission/admission.h"
 #include "vm/net/vm_nic.h"
 #include "wg/wg.h"
 
@@ -25,12 +26,6 @@ static struct vm_nic *nic_of(const struct node_routing *routing)
     return vm_host_nic(node_own_vms_host(routing->config.own_vms));
 }
 
-static bool is_trusted(const struct node_pool *pool, const struct ppn_node_id *id)
-{
-    struct node_member member;
-    return node_member_by_id(pool, id, &member) && (member.rights & PPN_RIGHT_RENTED) == 0;
-}
-
 /* Running out of memory is fatal here, as it is for the log. */
 static struct node_routes read_routes(const struct node_pool *pool)
 {
@@ -39,8 +34,8 @@ static struct node_routes read_routes(const struct node_pool *pool)
     for (uint32_t i = 0; i < pool->loan_count; i++) {
         const struct admission_loan *loan = &pool->loans[i];
         list[i] = (struct node_route){.to = loan->to,
-                                      .trusted = is_trusted(pool, &loan->to),
-                                      .home_trusted = is_trusted(pool, &loan->home)};
+                                      .trusted = node_member_is_own(pool, &loan->to),
+                                      .home_trusted = node_member_is_own(pool, &loan->home)};
         memcpy(list[i].guest.ipv4, loan->ipv4, sizeof(loan->ipv4));
         memcpy(list[i].guest.ipv6, loan->ipv6, sizeof(loan->ipv6));
     }

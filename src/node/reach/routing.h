@@ -5,10 +5,9 @@
  * order that handover.h decides. No step waits for a timer, because all of this adds to the
  * downtime of a moving VM. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
-#include "base/error.h"
+#include "lib/base/error.h"
 
 struct node_own_vms;
 struct node_pool;

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "pool/admission/admission.h"
 
 /* Takes the addresses from the record, since the old machine lists none for a VM that has left. */
 static void find_addresses(const struct node_pool *pool, const struct ppn_ownership_record *record,

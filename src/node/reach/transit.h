@@ -6,12 +6,11 @@
  * arrives a moment later. In that gap the VM would drop out of its group, a domain would cause two
  * haproxy restarts, and a LAN address would be released and probed again. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
+#include "lib/os/os_loop.h"
 #include "node/vms/directory.h"
-#include "os/os_loop.h"
 #include "vm/net/vm_published.h"
 
 struct node_pool;

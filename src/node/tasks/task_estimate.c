@@ -28,3 +28,14 @@ void task_estimate_update(struct task_estimate *estimate, struct ppn_instant now
     if (elapsed_s >= TASK_ESTIMATE_WARM_UP_S)
         estimate->remaining_s = remaining_s < INT32_MAX ? (uint32_t)remaining_s + 1 : INT32_MAX;
 }
+
+void task_estimate_add_batch(struct task_estimate *estimate, struct ppn_instant began,
+                             struct ppn_instant now, uint64_t batch_bytes, uint64_t left_bytes)
+{
+    /* The count starts at 1, because 0 means that there is no sample. */
+    uint64_t before = estimate->latest.bytes > 0 ? estimate->latest.bytes : 1;
+    uint64_t total = before + batch_bytes + left_bytes;
+
+    task_estimate_update(estimate, began, before, total);
+    task_estimate_update(estimate, now, before + batch_bytes, total);
+}

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 enum {
     TASK_ESTIMATE_WARM_UP_S = 2,
@@ -28,3 +28,6 @@ struct task_estimate {
 
 void task_estimate_update(struct task_estimate *estimate, struct ppn_instant now,
                           uint64_t done_bytes, uint64_t total_bytes);
+/* The same for work that knows only the size of its latest batch, and how much is left. */
+void task_estimate_add_batch(struct task_estimate *estimate, struct ppn_instant began,
+                             struct ppn_instant now, uint64_t batch_bytes, uint64_t left_bytes);

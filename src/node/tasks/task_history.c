@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "node/tasks/tasks_internal.h"
 
 void node_tasks_set_history(struct node_tasks *tasks, node_tasks_history_fn *write)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/tasks/task_record.h"
-#include "base/advice_json.h"
-#include "base/json.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/json.h"
 
 #include <string.h>
 
@@ -25,10 +25,8 @@ bool task_state_is_end(enum task_state state)
 
 static bool is_utf8(const char *text, size_t size)
 {
-    json_t *string = json_stringn(text, size);
-    bool valid = string != NULL;
-    json_decref(string);
-    return valid;
+    json_auto_t *string = json_stringn(text, size);
+    return string != NULL;
 }
 
 void task_text_copy(char *to, size_t capacity, const char *from)
@@ -79,15 +77,13 @@ json_t *task_record_json(const struct task_record *record)
 
 char *task_record_encode(const struct task_record *record)
 {
-    json_t *json = task_record_json(record);
+    json_auto_t *json = task_record_json(record);
     bool made = ppn_json_put(json, "version", json_integer(TASK_RECORD_VERSION)) &&
                 ppn_json_put(json, "kind_version", json_integer(record->kind_version)) &&
                 ppn_json_put(json, "sequence", json_integer(record->sequence)) &&
                 ppn_json_put(json, "no_return", json_boolean(record->no_return)) &&
                 (record->data == NULL || ppn_json_put(json, "data", json_incref(record->data)));
-    char *text = made ? json_dumps(json, JSON_COMPACT) : NULL;
-    json_decref(json);
-    return text;
+    return made ? json_dumps(json, JSON_COMPACT) : NULL;
 }
 
 static bool read_text(const json_t *json, const char *key, char *text, size_t capacity)
@@ -169,7 +165,7 @@ static bool read_fields(const json_t *json, struct task_record *record)
     if (!read)
         return false;
     record->kind_version = (uint32_t)kind_version;
-    record->no_return = json_is_true(json_object_get(json, "no_return"));
+    record->no_return = ppn_json_flag(json, "no_return");
     record->notes = json_incref(json_object_get(json, "notes"));
     json_t *advice = json_object_get(json, "notes_advice");
     if (json_is_array(advice) && json_array_size(advice) <= json_array_size(record->notes))
@@ -180,7 +176,7 @@ static bool read_fields(const json_t *json, struct task_record *record)
 
 enum ppn_error task_record_decode(struct ppn_slice bytes, struct task_record *record)
 {
-    json_t *json = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    json_auto_t *json = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
     json_int_t version = json_integer_value(json_object_get(json, "version"));
     enum ppn_error error = PPN_OK;
     *record = (struct task_record){.notes = NULL};
@@ -188,7 +184,6 @@ enum ppn_error task_record_decode(struct ppn_slice bytes, struct task_record *re
         error = PPN_ERROR_VERSION;
     else if (version < 1 || !read_fields(json, record))
         error = PPN_ERROR_CORRUPT;
-    json_decref(json);
     return error;
 }
 

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A task as it is stored: JSON, in the store's table "meta" under "task/" and the id. Release 0.2.0
- * ignores those keys. Pure. */
+/* A task as it is stored: JSON, in the store's table "meta" under "task/" and the id. Pure. */
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/slice.h"
-#include "base/task_id.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/base/slice.h"
+#include "lib/base/task_id.h"
 
 enum {
     TASK_RECORD_VERSION = 1,

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/advice_json.h"
-#include "base/assert.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/assert.h"
 #include "node/pool/pool.h"
 #include "node/tasks/tasks_internal.h"
 

@@ -6,14 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/advice_json.h"
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/pool.h"
 #include "node/tasks/task_pause.h"
 #include "node/tasks/tasks_internal.h"
-#include "os/os_clock.h"
 
 enum { RETRY_MS = 1000, END_POLL_MS = 50 };
 
@@ -433,10 +434,8 @@ __attribute__((format(printf, 3, 0))) static void add_note(struct node_task *tas
     json_t *notes = task->record.notes, *steps = task->record.notes_advice;
     ppn_vadvise(text, sizeof(text), advice, format, arguments);
     task_text_copy(text, sizeof(text), text);
-    for (size_t i = 0; i < json_array_size(notes); i++) {
-        if (strcmp(json_string_value(json_array_get(notes, i)), text) == 0)
-            return;
-    }
+    if (ppn_json_has(notes, text))
+        return;
     if (json_array_size(notes) == TASK_NOTES_MAX) {
         (void)json_array_remove(notes, 0);
         (void)json_array_remove(steps, 0);
@@ -581,12 +580,10 @@ struct loading {
     enum ppn_error error;
 };
 
-static bool load_task(void *context, struct ppn_slice key, struct ppn_slice value,
-                      enum ppn_error error)
+static bool load_task(void *context, struct ppn_slice, struct ppn_slice value, enum ppn_error error)
 {
     struct loading *loading = context;
     struct task_record record;
-    (void)key;
     if (error == PPN_OK)
         error = task_record_decode(value, &record);
     if (error != PPN_OK) {

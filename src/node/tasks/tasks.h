@@ -3,7 +3,7 @@
 
 /* A task is long-running work that survives a closed terminal and a restart of the daemon. It lives
  * on the node that does the work. Its "kind" (move, clone) is a table of steps. This module stores
- * each step, runs its function, and owns the task's memory and timer. change/route_restart.c is an
+ * each step, runs its function, and owns the task's memory and timer. services/change/route_restart.c is an
  * example.
  *
  *     begin --> RUNNING --(step)*--> RUNNING, no return --(step)*--> DONE or FAILED
@@ -35,13 +35,12 @@
  * it returns. */
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/base/time.h"
 
 struct node_pool;
 struct node_task;
@@ -176,7 +175,7 @@ void node_task_progress_timed(struct node_task *task, uint64_t done_bytes, uint6
 void node_task_note(struct node_task *task, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* The same with a next step (base/step.h). */
+/* The same with a next step (lib/base/step.h). */
 void node_task_advise(struct node_task *task, struct ppn_advice advice, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

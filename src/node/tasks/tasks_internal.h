@@ -4,10 +4,10 @@
 /* Shared by tasks.c, which stores tasks, task_steps.c, which runs them, and tasks_view.c, which
  * only reads them. */
 
+#include "lib/os/os_loop.h"
 #include "node/tasks/task_estimate.h"
 #include "node/tasks/task_record.h"
 #include "node/tasks/tasks.h"
-#include "os/os_loop.h"
 
 enum { TASK_ASKERS_MAX = 4 /* retries of one request during its first write */ };
 

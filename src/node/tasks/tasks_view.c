@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include <string.h>
 
-#include "base/json.h"
-#include "base/step.h"
-#include "base/task_id.h"
-#include "base/vm.h"
+#include "lib/base/json.h"
+#include "lib/base/step.h"
+#include "lib/base/task_id.h"
+#include "lib/model/vm.h"
 #include "node/pool/pool.h"
 #include "node/tasks/tasks_internal.h"
 

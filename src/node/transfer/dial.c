@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
+#include "lib/os/os_random.h"
 #include "node/peers/peer_proof.h"
-#include "os/os_random.h"
+#include "pool/wire/peer.h"
 #include "ppn_version.h"
-#include "wire/peer.h"
 
 enum { GREETING_MAX = 4096 /* a HELLO, with space for the fields of later releases */ };
 

@@ -2,16 +2,16 @@
 #pragma once
 
 /* Opens a transfer connection from a thread. It begins as any connection to the peer port does
- * (wire/peer.h): HELLO and PROOF in both directions. Then a TRANSFER frame names the key, and from
- * there on the frames are those of transfer/transfer_frame.h. */
+ * (pool/wire/peer.h): HELLO and PROOF in both directions. Then a TRANSFER frame names the key, and from
+ * there on the frames are those of lib/transfer/transfer_frame.h. */
 
 #include <sodium.h>
 
-#include "base/facts.h"
-#include "base/name.h"
+#include "lib/base/name.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_tcp.h"
+#include "lib/transfer/transfer_frame.h"
 #include "node/pool/pool.h"
-#include "os/os_tcp.h"
-#include "transfer/transfer_frame.h"
 
 /* A connection that is silent for this long is replaced. TCP would also recover from an outage, but
  * its backoff can last as long as the outage itself. */

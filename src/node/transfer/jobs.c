@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/transfer/jobs.h"
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 void node_transfer_job_add(struct node_transfer_jobs *jobs, struct node_transfer_job *job)
 {

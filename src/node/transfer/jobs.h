@@ -4,11 +4,10 @@
 /* The list of running sends, pulls and tunnels, which the files of this folder share. */
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
+#include "lib/os/os_worker.h"
 #include "node/pool/pool.h"
-#include "os/os_worker.h"
 
 struct node_transfer_job;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "node/transfer/pacer.h"
 
-#include "os/os_clock.h"
-#include "os/os_tcp.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_tcp.h"
 
 _Static_assert((int)OS_TCP_TICK_MS <= (int)TRANSFER_PACE_TICK_MS, "a waiting thread takes samples");
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Applies transfer/transfer_pace.h and the setting transfer-rate to one connection. It belongs to
+/* Applies lib/transfer/transfer_pace.h and the setting transfer-rate to one connection. It belongs to
  * one thread, and never waits. */
 
+#include "lib/transfer/transfer_pace.h"
 #include "node/transfer/jobs.h"
-#include "transfer/transfer_pace.h"
 
 /* Initialise it with zeros. */
 struct node_pacer {

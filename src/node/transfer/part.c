@@ -7,9 +7,9 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/name.h"
-#include "os/os_delete.h"
-#include "os/os_file.h"
+#include "lib/base/name.h"
+#include "lib/os/os_delete.h"
+#include "lib/os/os_file.h"
 
 int node_part_open(struct node_part *part, const char *path)
 {

@@ -2,12 +2,12 @@
 #pragma once
 
 /* The "part" is the partly received file of a pull. This module does the file I/O for
- * transfer/transfer_pull.h, in the pull's thread. The functions return 0 or an errno. */
+ * lib/transfer/transfer_pull.h, in the pull's thread. The functions return 0 or an errno. */
 
-#include "os/os_sha256.h"
-#include "os/os_sparse.h"
-#include "transfer/transfer_chunk.h"
-#include "transfer/transfer_pull.h"
+#include "lib/os/os_sha256.h"
+#include "lib/os/os_sparse.h"
+#include "lib/transfer/transfer_chunk.h"
+#include "lib/transfer/transfer_pull.h"
 
 struct node_part {
     struct os_sparse file; /* its fd is -1 while the file is not open */

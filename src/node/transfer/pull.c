@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/transfer/jobs.h"
 #include "node/transfer/receive.h"
 #include "node/transfer/transfer.h"

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/space.h"
-#include "base/step.h"
-#include "os/os_clock.h"
+#include "lib/base/step.h"
+#include "lib/model/space.h"
+#include "lib/os/os_clock.h"
 
 _Static_assert((int)NODE_PULL_SOURCES_MAX <= (int)TRANSFER_SOURCES_MAX, "each source has a bit");
 

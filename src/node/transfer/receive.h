@@ -5,11 +5,11 @@
 
 #include <stdatomic.h>
 
+#include "lib/os/os_file.h"
+#include "lib/transfer/transfer_retry.h"
 #include "node/transfer/dial.h"
 #include "node/transfer/part.h"
 #include "node/transfer/transfer.h"
-#include "os/os_file.h"
-#include "transfer/transfer_retry.h"
 
 struct node_receive {
     /* Set before the thread starts. */

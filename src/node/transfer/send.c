@@ -4,17 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
+#include "lib/os/os_delete.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_sparse.h"
+#include "lib/transfer/transfer_chunk.h"
 #include "node/transfer/dial.h"
 #include "node/transfer/pacer.h"
-#include "os/os_delete.h"
-#include "os/os_file.h"
-#include "os/os_sparse.h"
-#include "transfer/transfer_chunk.h"
 
 enum { STAT_BLOCK = 512, GONE_S = 60, LIMIT_POLL_US = 10000 };
 
@@ -175,10 +174,9 @@ static void work(void *context)
         os_close_gently(send->file);
 }
 
-static void on_done(void *context, bool cancelled)
+static void on_done(void *context, [[maybe_unused]] bool cancelled)
 {
     struct send *send = context;
-    (void)cancelled;
     if (send->refusal != PPN_OK)
         ppn_log(PPN_LOG_WARN, "transfer-unsent", "file=\"%s\" cause=\"%s\"", send->path,
                 send->refusal == PPN_ERROR_STALE ? "it is gone" : ppn_error_text(send->refusal));

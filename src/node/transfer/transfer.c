@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/os/os_file.h"
 #include "node/peers/peers.h"
 #include "node/transfer/dial.h"
 #include "node/transfer/jobs.h"
 #include "node/transfer/send.h"
-#include "os/os_file.h"
 
 struct offer {
     struct ppn_hash key;

@@ -4,7 +4,7 @@
 /* Transfers large files between members (docs/internals/PROTOCOL.md). One member offers a file
  * under a key, and another pulls it. Each pull has its own TCP connection inside the mesh and a
  * thread on each side, and both sides prove their node keys. tunnel.h gives such a connection to a
- * program. Both members need PPN_FEATURE_TRANSFER.
+ * program.
  *
  * A pull's only state is the partly received file at its path, the "part". Whatever that file
  * already contains is compared with the offered file, chunk by chunk, and only the differences are
@@ -26,13 +26,12 @@
  *
  * Call every function from the loop. No function calls a callback before it returns. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/time.h"
-#include "os/os_space.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
+#include "lib/os/os_space.h"
 
 struct node_link;
 struct node_pool;
@@ -111,7 +110,7 @@ enum ppn_error node_pull_start(struct node_transfers *transfers,
                                const struct node_pull_config *config, struct node_pull **pull,
                                struct ppn_failure *failure) PPN_CHECK;
 /* Ends the pull soon: `done` gets CANCELLED, unless the pull had ended already. Delete the part
- * only after `done` (os/os_delete.h). */
+ * only after `done` (lib/os/os_delete.h). */
 void node_pull_cancel(struct node_pull *pull);
 /* Cancels the pull without any further callback, for an owner that closes. NULL is allowed. */
 void node_pull_forget(struct node_pull *pull);

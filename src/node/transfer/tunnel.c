@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
+#include "lib/os/os_clock.h"
+#include "lib/transfer/transfer_retry.h"
 #include "node/transfer/dial.h"
 #include "node/transfer/jobs.h"
 #include "node/transfer/pacer.h"
-#include "os/os_clock.h"
-#include "transfer/transfer_retry.h"
 
 enum state {
     DIALLING, /* the thread owns `tcp` and `failure` */
@@ -106,10 +106,9 @@ static void dial(void *context)
     }
 }
 
-static void on_dialled(void *context, bool cancelled)
+static void on_dialled(void *context, [[maybe_unused]] bool cancelled)
 {
     struct node_tunnel *tunnel = context;
-    (void)cancelled;
     node_transfer_job_join(&tunnel->job);
     if (tunnel->closed)
         release(tunnel);

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 

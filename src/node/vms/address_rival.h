@@ -5,8 +5,8 @@
  * before it reused those addresses. A VM keeps its addresses while it is in the trash, so that it
  * can be restored. */
 
-#include "base/advice.h"
-#include "base/vm.h"
+#include "lib/base/advice.h"
+#include "lib/model/vm.h"
 
 struct node_directory;
 struct node_pool;

@@ -4,9 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "node/pool/pool.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
 
 struct setting_name {
     char text[NODE_SHARED_NAME_MAX + 1];

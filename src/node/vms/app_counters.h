@@ -14,7 +14,7 @@
  *   the node has missed another's setting     the guest gets those values when they arrive
  *   the node is not trusted, or is full       it answers with the counters, but raises none */
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 

@@ -4,9 +4,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "base/slice.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/base/slice.h"
 
 static const char domain[] = "ppn-vm-assignment-1";
 

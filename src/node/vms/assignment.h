@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/vm.h"
+#include "lib/base/id.h"
+#include "lib/model/vm.h"
 
 struct node_assignment_about {
     const struct ppn_hash *network;

@@ -2,20 +2,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/step.h"
-#include "node/pool/older.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/note.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
 #include "node/pool/shared_settings.h"
+#include "node/pool/too_old.h"
 #include "node/pool/untrusted_advice.h"
 #include "node/vms/directory_internal.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
 #include "node/vms/vm_times.h"
-#include "ownership/ownership.h"
-#include "wire/vm.h"
+#include "pool/ownership/ownership.h"
+#include "pool/wire/vm.h"
 
 enum {
     LIST_PATIENCE_S = 10,
@@ -43,6 +44,43 @@ static const struct ppn_vm_info *find_info(const struct ppn_vm_info *infos, uint
     return NULL;
 }
 
+/* Whether the member is known to run a release that still accepts updates from one that is too
+ * old. */
+static bool replicates_for_old_members(const struct node_pool *pool, const char *name)
+{
+    struct node_member member;
+    struct ppn_profile profile;
+    return node_member_by_name(pool, name, &member) &&
+           node_profile_by_id(pool, &member.id, &profile) &&
+           profile.features < PPN_FEATURE(PPN_OLDEST_RELEASE_BIT + 1);
+}
+
+/* A member that is too old does not know why its replicas get no updates. It reports them as
+ * current for a while, and blames their machines. */
+static struct node_vm reported(const struct list *list, const struct ppn_vm_info *info)
+{
+    const struct node_pool *pool = list->directory->pool;
+    struct node_vm vm = node_directory_heard(list, info);
+    struct ppn_protection_status *status = &vm.info.status.protection;
+    struct ppn_failure why;
+    if (info->config.protection.copy == PPN_REPLICA_OFF || info->status.state == PPN_VM_TRASHED ||
+        node_check_release(pool, &list->id, &why) == PPN_OK ||
+        replicates_for_old_members(pool, status->replica_node))
+        return vm;
+
+    if (status->replica_state == PPN_REPLICA_CURRENT)
+        status->replica_state = PPN_REPLICA_BEHIND;
+    ppn_note_copy(status->replica_note, sizeof(status->replica_note), why.text);
+    status->replica_advice = ppn_advice_pack(why.advice);
+
+    ppn_note_copy(status->voter_note, sizeof(status->voter_note), "its machine must be upgraded");
+    status->automatic = status->voters_overdue = status->sync_witnessed = false;
+    status->sync_cause = PPN_CAUSE_NONE;
+    if (status->sync_state == PPN_SYNC_IN_STEP || status->sync_state == PPN_SYNC_CATCHING_UP)
+        status->sync_state = PPN_SYNC_DEGRADED;
+    return vm;
+}
+
 /* Replaces a member's list and reports the changes. infos is taken over; NULL: the member is gone,
  * and the state of its disks is unknown. Returns false if only times have advanced. */
 static bool replace(struct list *list, uint64_t digest, struct ppn_vm_info *infos, uint32_t count)
@@ -51,23 +89,22 @@ static bool replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
     struct ppn_vm_info *before = list->infos;
     uint32_t before_count = list->count;
     bool differs = count != before_count;
-    bool times_are_separate = before_count > 0 && node_vm_times_are_separate(list->directory->pool);
     list->infos = infos;
     list->count = count;
     list->digest = digest;
     for (uint32_t i = 0; i < count; i++) {
         const struct ppn_vm_info *old = find_info(before, before_count, &infos[i].id);
-        struct node_vm vm = node_directory_heard(list, &infos[i]);
+        struct node_vm vm = reported(list, &infos[i]);
         differs = differs || !node_vm_only_time_advanced(&before[i], &infos[i]);
         if (old != NULL && memcmp(old, &infos[i], sizeof(*old)) == 0)
             continue;
-        if (old != NULL && times_are_separate && node_vm_only_time_advanced(old, &infos[i]))
+        if (old != NULL && node_vm_only_time_advanced(old, &infos[i]))
             hooks->time_changed(hooks->context, &vm);
         else
             hooks->vm_changed(hooks->context, &vm, false);
     }
     for (uint32_t i = 0; i < before_count; i++) {
-        struct node_vm vm = node_directory_heard(list, &before[i]);
+        struct node_vm vm = reported(list, &before[i]);
         if (find_info(infos, count, &before[i].id) != NULL)
             continue;
         if (vm.info.status.state != PPN_VM_TRASHED)
@@ -229,11 +266,8 @@ static enum list_change take_list(struct list *list, struct ppn_slice bytes)
     uint32_t listed_count = count;
     count = believe(list, infos, count);
     bool trusted = node_shared_trusted(list->directory->pool, &list->id);
-    for (uint32_t i = 0; i < count; i++) {
-        node_older_vm(&infos[i]);
-        if (!trusted)
-            node_untrusted_vm(&infos[i]);
-    }
+    for (uint32_t i = 0; !trusted && i < count; i++)
+        node_untrusted_vm(&infos[i]);
     struct ppn_vm_info *fitted = realloc(infos, (count + 1) * sizeof(*infos));
     bool differs = replace(list, digest, fitted != NULL ? fitted : infos, count);
     differs |= take_publications(list, &publications);
@@ -458,7 +492,7 @@ void node_directory_times(struct node_directory *directory, const struct ppn_nod
             continue;
 
         went_back |= list->infos[i].status.protection.replica_unix_ms < before_ms;
-        struct node_vm vm = node_directory_heard(list, &list->infos[i]);
+        struct node_vm vm = reported(list, &list->infos[i]);
         node_directory_store_times_later(list);
         directory->hooks.time_changed(directory->hooks.context, &vm);
     }
@@ -562,6 +596,14 @@ static bool restore_list(void *context, struct ppn_slice key, struct ppn_slice v
     if (error != PPN_OK || key.size != sizeof(id.bytes))
         return true;
     memcpy(id.bytes, key.data, sizeof(id.bytes));
+    /* The log reaches the disk before the view, so a power cut can bring back the list of a removed
+     * member. */
+    struct node_member member;
+    if (!node_member_by_id(directory->pool, &id, &member)) {
+        node_directory_delete_list(directory, &id);
+        return true;
+    }
+
     struct list *list = get_list(directory, &id);
     if (list == NULL || take_list(list, value) == LIST_UNREADABLE)
         return true;
@@ -657,7 +699,7 @@ static bool each_listed(const struct list *list, const struct ppn_request_id *id
     for (uint32_t i = 0; go_on && i < list->count; i++) {
         if (id != NULL && !ppn_request_id_equal(id, &list->infos[i].id))
             continue;
-        struct node_vm vm = node_directory_heard(list, &list->infos[i]);
+        struct node_vm vm = reported(list, &list->infos[i]);
         if (vm.info.status.state == PPN_VM_TRASHED || !node_vm_disowned(list->directory->pool, &vm))
             go_on = fn(context, &vm);
     }

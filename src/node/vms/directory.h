@@ -5,8 +5,8 @@
  * of its own. */
 
 #include "api/api_args.h"
-#include "base/error.h"
-#include "base/publication.h"
+#include "lib/base/error.h"
+#include "lib/model/publication.h"
 #include "node/vms/vm_owner.h"
 
 /* The page for devices has this name, unless a VM or machine has it. */

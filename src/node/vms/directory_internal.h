@@ -4,12 +4,10 @@
 /* For directory.c, which keeps the lists, directory_find.c, which reads them,
  * directory_store.c, which stores them, and vanished.c, which watches them. */
 
-#include "base/features.h"
+#include "lib/model/features.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
-
-#define NODE_FEATURE_REMOVAL_RECORDS PPN_FEATURE_ROUTERS /* it also reads VM_VANISHED */
 
 enum { NODE_LEFT_MAX = 32 }; /* more moves than one machine has under way when it dies */
 enum { NODE_VANISHED_MAX = 4 * PPN_VMS_MAX };

@@ -90,7 +90,7 @@ void node_directory_restore_times(struct list *list)
 
 bool node_directory_records_removals(const struct list *list)
 {
-    return node_member_has_features(list->directory->pool, &list->id, NODE_FEATURE_REMOVAL_RECORDS);
+    return node_member_has_features(list->directory->pool, &list->id, PPN_FEATURE_REMOVAL_RECORDS);
 }
 
 void node_directory_store_features(struct list *list)

@@ -4,11 +4,11 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "node/pool/flows.h"
 #include "node/vms/directory.h"
 #include "node/vms/macs.h"
-#include "vm/host/vm_hardware_id.h"
+#include "vm/host/control/vm_hardware_id.h"
 
 struct search {
     const struct ppn_request_id *hardware, *except;

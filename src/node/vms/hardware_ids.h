@@ -5,7 +5,7 @@
  * have the same MAC address on the LAN. A VM whose machine is off keeps its id until it is declared
  * lost. */
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 
 struct node_flows;
 

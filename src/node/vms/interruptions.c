@@ -3,13 +3,13 @@
 
 #include <inttypes.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/owners.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/ownership_internal.h"
 #include "node/vms/removals.h"
-#include "os/os_clock.h"
-#include "ownership/removal.h"
+#include "pool/ownership/removal.h"
 
 enum { RECORD_EPOCH = 2 }; /* the lowest that a record can have */
 

@@ -4,12 +4,12 @@
 /* An interruption record says that a failover's verdict was "interrupted". Every member stores it,
  * so the VM's old machine learns the verdict from any of them, without the failover's task.
  *
- * It has the form of a removal record (ownership/removal.h) for the node zero, which is no member.
+ * It has the form of a removal record (pool/ownership/removal.h) for the node zero, which is no member.
  * `epoch` is the one that the failover began. */
 
 #include <stdint.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
 
 struct node_ownership;
 struct node_pool;

@@ -9,7 +9,7 @@
  *   a restore, or the trash          keeps the address if it is free, and else gets a new one
  *   both sides of a partition        may give it out; the problem duplicate-mac then reports that */
 
-#include "base/mac.h"
+#include "lib/model/mac.h"
 
 struct node_directory;
 struct node_pool;

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "node/vms/address_rival.h"
-#include "admission/admission.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "pool/admission/admission.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
@@ -17,8 +17,8 @@
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
-#include "ownership/record.h"
-#include "vm/host/vm_hold.h"
+#include "pool/ownership/record.h"
+#include "vm/host/control/vm_hold.h"
 
 enum {
     AGAIN_MS = 1000,
@@ -29,9 +29,8 @@ enum {
 /* Notes about a copy that is, or was, to be claimed. */
 struct notice {
     struct ppn_request_id vm;
-    bool forgotten;      /* as in struct ownership_claimant */
-    bool asked;          /* a person has started it since the holder was last on */
-    uint64_t said_epoch; /* its claim was signed into the log; a second try would not help */
+    bool forgotten; /* as in struct ownership_claimant */
+    bool asked;     /* a person has started it since the holder was last on */
     struct ppn_instant missing_since;
     struct ppn_vm_ownership claimed; /* on the disk, but not yet in the copy; epoch 0: none */
     struct node_address_rival rival;
@@ -348,32 +347,6 @@ static enum ownership_claim decide(struct node_moved *moved, struct search *sear
     return ownership_may_claim(&claimant);
 }
 
-/* Nodes of 0.2.0 learn of a claim from the log. False: try again later. */
-static bool say(struct node_moved *moved, const struct ppn_vm_info *info)
-{
-    const struct node_pool *pool = moved->config.pool;
-    const struct ppn_node_id *self = &pool->identity.id;
-    const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
-    struct admission_vm said = {0};
-    if (record == NULL || record->kind != PPN_OWNERSHIP_CLAIM || record->number == 0 ||
-        record->epoch != info->ownership.epoch || !may_force(pool))
-        return true;
-    bool known = admission_vm_find(pool->log, &info->id, &said);
-    bool at_home = node_member_was(pool, self, &record->home) && ppn_node_id_is_zero(&said.to);
-    if (at_home ||
-        (known && (record->attempt <= said.attempt || node_member_was(pool, self, &said.to))))
-        return true;
-    struct notice *notice = notice_of(moved, &info->id);
-    struct admission_vm entry = {.id = info->id,
-                                 .home = record->home,
-                                 .attempt = record->attempt,
-                                 .to = *self,
-                                 .number = record->number};
-    if (notice->said_epoch != record->epoch && moved->config.say(moved->config.context, &entry))
-        notice->said_epoch = info->ownership.epoch;
-    return notice->said_epoch == info->ownership.epoch;
-}
-
 /* True: the copy lacked a claim that is still the highest record. A new one would only use up an
  * epoch. */
 static bool repeat_claim(struct node_moved *moved, const struct ppn_request_id *vm)
@@ -426,7 +399,7 @@ static bool look_at(struct node_moved *moved, const struct node_member *self,
     bool unclaimed = verdict == OWNERSHIP_UNCLAIMED;
     bool rekeyed = verdict == OWNERSHIP_MAY_RUN && outdates_record(moved->config.pool, info);
     if (verdict == OWNERSHIP_MAY_RUN && !rekeyed && !lacks_addresses(moved->config.pool, self, info))
-        return say(moved, info);
+        return true;
     if (!unclaimed && verdict != OWNERSHIP_MAY_RUN)
         return verdict != OWNERSHIP_WRITING;
     struct search search = search_for(moved, info);

@@ -6,15 +6,14 @@
  * beside the living VM is stopped, so that only a person starts it.
  *
  * With the right `operate` the claim is a record for the whole pool, which brings the VM's addresses
- * here and keeps other copies off. It also goes into the log, for nodes of 0.2.0. Without that right
- * this node only signs the copy for itself. That takes nothing from anybody. */
+ * here and keeps other copies off. Without that right this node only signs the copy for itself.
+ * That takes nothing from anybody. */
 
 #include <stdbool.h>
 
-#include "base/error.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/model/vm.h"
 
-struct admission_vm;
 struct node_directory;
 struct node_moved;
 struct node_own_vms;
@@ -26,9 +25,6 @@ struct node_moved_config {
     struct node_own_vms *own_vms;
     const struct node_directory *directory;
     struct node_ownership *ownership;
-    void *context;
-    /* Signs this entry into the log. False: not possible now; it is called again later. */
-    bool (*say)(void *context, const struct admission_vm *vm);
 };
 
 enum ppn_error node_moved_open(const struct node_moved_config *config, struct node_moved **moved,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/outbound_lan.h"
 
-#include "base/rights.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
 #include "placement/placement.h"
-#include "vm/host/vm_resources.h"
+#include "vm/host/state/vm_resources.h"
 
 struct site {
     struct ppn_profile profile;

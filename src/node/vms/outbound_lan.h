@@ -3,7 +3,7 @@
 
 /* Chooses the LAN on which a VM's outbound rules apply (docs/internals/firewall.md). */
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 
 struct node_pool;
 struct vm_host;

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/hash.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "encryption/keys/keys.h"
-#include "host/swap.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/hash.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
+#include "node/keys/keys.h"
+#include "lib/host/swap.h"
 #include "node/images/images.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
@@ -24,14 +24,14 @@
 #include "node/vms/removals.h"
 #include "node/vms/vm_owner.h"
 #include "node/vms/vm_times.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "os/os_path.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_path.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/host/vm_write_log.h"
+#include "vm/host/control/vm_write_log.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/migrate/vm_moves.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 5 };
 /* Rounds without changes run together, and their times are collected for TIMES_DELAY_S. */
@@ -317,12 +317,8 @@ static void refresh(void *context)
     report_described(own, infos, count);
     vm_host_publications(own->host, &publications);
 
-    bool separate = node_vm_times_are_separate(own->pool);
-    uint64_t digest = separate
-                          ? node_vm_times_list_digest(&own->history, infos, count, &publications)
-                          : wire_vm_list_digest(infos, count, &publications);
-    if (separate)
-        publish_times(own, infos, count, digest != own->digest);
+    uint64_t digest = node_vm_times_list_digest(&own->history, infos, count, &publications);
+    publish_times(own, infos, count, digest != own->digest);
     if (digest == own->digest)
         return;
     own->digest = digest;

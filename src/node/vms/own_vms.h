@@ -4,7 +4,7 @@
 /* The VMs of this node. It connects vm_host to the image store, and sends the list of VMs to
  * members that ask for it. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_host.h"
 

@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/owners.h"
 #include "node/vms/ownership_internal.h"
-#include "os/os_clock.h"
-#include "ownership/record.h"
+#include "pool/ownership/record.h"
 
 enum ownership_verdict node_ownership_judge(const struct node_ownership *ownership,
                                             const struct ppn_request_id *vm,

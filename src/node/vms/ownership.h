@@ -2,7 +2,7 @@
 #pragma once
 
 /* The ownership records of the pool, as this node signs, stores and enforces them. The rules are in
- * ownership/ownership.h; node/pool/owners.h reads the records. `local` is the VM on this node's
+ * pool/ownership/ownership.h; node/pool/owners.h reads the records. `local` is the VM on this node's
  * disk.
  *
  * A move, in order:
@@ -15,11 +15,9 @@
  * Once node_ownership_release is called, node_ownership_may_run refuses to run the VM on the
  * source. If the release fails, the VM may run there again. */
 
-#include <stdbool.h>
-
-#include "base/error.h"
-#include "base/ownership.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/model/ownership.h"
+#include "lib/model/vm.h"
 #include "node/vms/vm_owner.h"
 
 struct node_link;

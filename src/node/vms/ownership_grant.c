@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include <string.h>
 
-#include "admission/admission.h"
-#include "base/endpoint.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/owners.h"
 #include "node/vms/assignment.h"
 #include "node/vms/ownership_internal.h"
-#include "os/os_clock.h"
-#include "ownership/record.h"
+#include "pool/admission/admission.h"
+#include "pool/ownership/record.h"
 
 /* ---- records ---- */
 

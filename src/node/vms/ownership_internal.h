@@ -8,8 +8,8 @@
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/ownership.h"
-#include "ownership/ownership.h"
-#include "ownership/table.h"
+#include "pool/ownership/ownership.h"
+#include "pool/ownership/table.h"
 
 enum { NODE_OWNERSHIP_PULLS_MAX = 4, NODE_OWNERSHIP_COMPARED_MAX = 64 };
 

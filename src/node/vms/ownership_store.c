@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/vms/ownership_internal.h"
-#include "ownership/record.h"
-#include "wire/ownership.h"
+#include "pool/ownership/record.h"
+#include "pool/wire/ownership.h"
 
 /* The records share the table META, because 0.2.0 does not open a store with a further table. */
 static const char prefix[] = "owner:";
@@ -203,11 +203,10 @@ struct loading {
     uint32_t unreadable;
 };
 
-static bool load(void *context, struct ppn_slice key, struct ppn_slice value, enum ppn_error error)
+static bool load(void *context, struct ppn_slice, struct ppn_slice value, enum ppn_error error)
 {
     struct loading *loading = context;
     struct ppn_ownership_record record;
-    (void)key;
     if (error == PPN_OK && wire_ownership_record_decode(value, &record) == PPN_OK)
         put(loading->ownership, &record);
     else

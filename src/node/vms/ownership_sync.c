@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/os/os_random.h"
 #include "node/vms/ownership_internal.h"
-#include "os/os_random.h"
-#include "ownership/record.h"
-#include "wire/ownership.h"
+#include "pool/ownership/record.h"
+#include "pool/wire/ownership.h"
 
 /* Replicates the ownership records. A new one is pushed to all members. A member that misses it
  * catches up by anti-entropy: with each member that comes alive, and with a random one every
@@ -23,13 +23,9 @@ enum {
 
 _Static_assert((int)OWNERSHIP_BUCKETS == (int)WIRE_OWNERSHIP_DIGESTS, "a digest for each bucket");
 
-/* Whether to sync with this member. A member without a profile is tried too, which is harmless if
- * it runs 0.2.0. */
 static bool is_peer(const struct node_pool *pool, const struct ppn_node_id *id)
 {
-    static struct ppn_profile profile;
-    return !ppn_node_id_equal(id, &pool->identity.id) &&
-           (!node_profile_by_id(pool, id, &profile) || (profile.features & PPN_FEATURE_MOVE) != 0);
+    return !ppn_node_id_equal(id, &pool->identity.id);
 }
 
 /* The slice is valid until the next call. */
@@ -179,9 +175,8 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
         ask(pull, false);
 }
 
-static void on_end(void *context, enum ppn_error reason, const char *text)
+static void on_end(void *, enum ppn_error reason, const char *text)
 {
-    (void)context;
     ppn_log(PPN_LOG_DEBUG, "owners-unanswered", "reason=\"%s\" text=\"%s\"", ppn_error_text(reason),
             text);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/pool_cpu.h"
 
-#include "base/rights.h"
+#include "lib/model/rights.h"
 
 struct vm_cpu_pool node_pool_cpu(const struct node_pool *pool)
 {

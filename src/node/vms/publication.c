@@ -4,9 +4,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/slice.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/slice.h"
 
 static const char domain[] = "ppn-publication-1";
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
 
 void node_publication_sign(const struct ppn_hash *network, const struct ppn_node_id *signer,
                            const uint8_t *secret_key, struct ppn_publication *publication);

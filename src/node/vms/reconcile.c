@@ -5,14 +5,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
+#include "lib/os/os_file.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/ownership.h"
 #include "node/vms/removals.h"
-#include "os/os_file.h"
-#include "ownership/removal.h"
+#include "pool/ownership/removal.h"
 #include "vm/host/vm_host.h"
 
 static struct ppn_vm_info infos[PPN_VMS_MAX];

@@ -3,10 +3,8 @@
 
 /* Reconciles the VMs on this node's disk with the ownership records and the log. */
 
-#include <stdbool.h>
-
-#include "base/id.h"
-#include "base/limits.h"
+#include "lib/base/id.h"
+#include "lib/base/limits.h"
 
 struct node_ownership;
 struct node_pool;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/removals.h"
 
-#include "base/log.h"
-#include "base/selftest_id.h"
+#include "lib/base/log.h"
+#include "lib/model/selftest_id.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/owners.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/ownership_internal.h"
-#include "os/os_clock.h"
-#include "ownership/record.h"
-#include "ownership/removal.h"
+#include "pool/ownership/record.h"
+#include "pool/ownership/removal.h"
 #include "vm/core/vm.h"
 #include "vm/core/vm_eviction.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Signs the removal records of VMs (ownership/removal.h). node_vm_removal reads them. */
+/* Signs the removal records of VMs (pool/ownership/removal.h). node_vm_removal reads them. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 
 struct node_ownership;
 struct node_vm;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/rented_images.h"
 
-#include "base/features.h"
-#include "base/log.h"
-#include "base/rights.h"
+#include "lib/base/log.h"
+#include "lib/model/features.h"
+#include "lib/model/rights.h"
 #include "node/images/images.h"
 #include "node/vms/directory.h"
 

@@ -10,7 +10,7 @@
  * - While one of the owner's machines runs 0.6.0, which writes no shares. This applies only to VMs
  *   that a member with `operate` requested. */
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "node/pool/flows.h"
 
 #define RENTED_IMAGES_PREFIX "image-shares-begun/"

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "base/json.h"
-#include "base/limits.h"
-#include "base/log.h"
-#include "base/rights.h"
+#include "lib/base/json.h"
+#include "lib/base/limits.h"
+#include "lib/base/log.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"

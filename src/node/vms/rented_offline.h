@@ -5,7 +5,7 @@
  * provider can edit their records, so only the pool's own note counts (docs/internals/firewall.md).
  * The note is the shared setting "no-internet/VM-ID". */
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "node/pool/flows.h"
 
 struct node_vm;

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "node/vms/startup_wait.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
 #include "node/vms/ownership.h"
 #include "vm/core/vm_msg.h"
 

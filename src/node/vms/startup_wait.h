@@ -6,7 +6,6 @@
  * machine, or of another member if that machine is gone. The wait is bounded, because the replica's
  * machine may be off permanently. */
 
-#include "base/vm.h"
 #include "node/pool/pool.h"
 
 struct node_ownership;

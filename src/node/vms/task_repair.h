@@ -4,7 +4,7 @@
 /* Lets a task that reads a VM's disk wait for a repair, or scan for bad sectors. What was repaired
  * or given up goes into the task's notes. */
 
-#include "vm/host/vm_sector_scan.h"
+#include "vm/host/operations/vm_sector_scan.h"
 
 struct node_task;
 

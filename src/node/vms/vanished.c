@@ -4,15 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/selftest_id.h"
+#include "lib/base/log.h"
+#include "lib/model/selftest_id.h"
+#include "lib/os/os_clock.h"
 #include "node/pool/owners.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory_internal.h"
 #include "node/vms/ownership.h"
-#include "node/vms/vm_times.h"
-#include "os/os_clock.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 enum {
     GRACE_S = 3, /* a machine may send its list before it has written the record */
@@ -217,7 +216,7 @@ static void remind(const struct node_directory *directory, const struct vanished
     const struct ppn_node_id *node = &entry->vm.node;
     struct ppn_writer list = ppn_writer(encoded, sizeof(encoded));
     if (ppn_node_id_equal(node, &pool->identity.id) || !node_member_alive(pool, node) ||
-        !node_member_has_features(pool, node, NODE_FEATURE_REMOVAL_RECORDS) ||
+        !node_member_has_features(pool, node, PPN_FEATURE_REMOVAL_RECORDS) ||
         !write_list(entry, &list))
         return;
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Remembers the VMs without a replica that have left their machine's list although no record says
- * why, as after a restore of that machine's files. replica/missing_vms.h covers the other VMs.
+ * why, as after a restore of that machine's files. services/replica/missing_vms.h covers the other VMs.
  *
  *   listed --- leaves the list ---> SUSPECTED --- records compared ---> VANISHED
  *

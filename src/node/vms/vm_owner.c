@@ -4,15 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/endpoint.h"
-#include "base/name.h"
-#include "base/step.h"
+#include "pool/admission/admission.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
+#include "node/pool/rented.h"
 #include "node/vms/assignment.h"
-#include "ownership/removal.h"
+#include "pool/ownership/removal.h"
 
 bool node_vm_allows(const struct node_pool *pool, const struct ppn_vm_info *info,
                     const struct ppn_node_id *member)
@@ -260,8 +261,7 @@ bool node_publication_concerns(const struct node_pool *pool,
                                const struct ppn_publication *publication,
                                const struct ppn_node_id *member)
 {
-    struct node_member found;
     if (ppn_address_is_zero(publication->address))
         return node_member_was(pool, member, &publication->node);
-    return node_member_by_id(pool, member, &found) && (found.rights & PPN_RIGHT_RENTED) == 0;
+    return node_member_is_own(pool, member);
 }

@@ -2,16 +2,16 @@
 #pragma once
 
 /* Decides by the owner of a VM who may handle it, and which member is believed about it
- * (ownership/listing.h). Members may lie about their VMs. */
+ * (pool/ownership/listing.h). Members may lie about their VMs. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/publication.h"
-#include "base/vm.h"
-#include "ownership/listing.h"
-#include "ownership/ownership.h"
+#include "lib/base/id.h"
+#include "lib/model/publication.h"
+#include "lib/model/vm.h"
+#include "pool/ownership/listing.h"
+#include "pool/ownership/ownership.h"
 
 struct node_member;
 struct node_pool;

@@ -4,26 +4,8 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "node/pool/pool.h"
-#include "wire/vm.h"
-
-bool node_member_has_features(const struct node_pool *pool, const struct ppn_node_id *member,
-                              ppn_feature_set features)
-{
-    struct ppn_profile profile;
-    return ppn_node_id_equal(member, &pool->identity.id) ||
-           (node_profile_by_id(pool, member, &profile) && (features & ~profile.features) == 0);
-}
-
-bool node_vm_times_are_separate(const struct node_pool *pool)
-{
-    struct node_member member;
-    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);)
-        if (!node_member_has_features(pool, &member.id, NODE_FEATURE_VM_TIMES))
-            return false;
-    return true;
-}
+#include "lib/base/assert.h"
+#include "pool/wire/vm.h"
 
 /* Returns 0 if `times` has no valid time for the VM. */
 static int64_t find_time(struct ppn_slice times, const struct ppn_request_id *id)

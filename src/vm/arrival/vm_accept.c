@@ -7,12 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "os/os_delete.h"
+#include "lib/base/log.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_aside.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/control/vm_aside.h"
+#include "vm/host/instance/vm_instance.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
 

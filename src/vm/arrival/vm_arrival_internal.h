@@ -4,7 +4,7 @@
 /* Internal to this folder, and to vm/migrate and vm/replica, which build on an arrival. */
 
 #include "vm/arrival/vm_arrival.h"
-#include "vm/host/vm_folder.h"
+#include "vm/host/state/vm_folder.h"
 
 /* The file in an arrival's folder that records how many layers were taken. */
 #define VM_LAYERS_FILE "layers"

@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/arrival/vm_arrival_internal.h"
 
 void vm_arrival_disconnect(struct vm_arrival *arrival)
@@ -94,7 +94,7 @@ void vm_arrival_connect(struct vm_script *script)
     char path[VM_SOCKET_PATH];
     if (vm_qmp_negotiated(script->qmp) || !vm_process_alive(script->directory))
         return;
-    if (!script->qmp && socket_path(script->owner, "qmp.sock", path))
+    if (!script->qmp && socket_path(script->owner, VM_MONITOR_SOCKET, path))
         (void)!vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, &failure);
     vm_script_wait(script, "the QEMU that waits for the guest does not answer");
 }

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/disk_layout.h"
-#include "base/number.h"
+#include "lib/base/number.h"
+#include "lib/model/disk.h"
+#include "lib/model/disk_layout.h"
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_encrypted.h"
-#include "vm/host/vm_thin.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_encrypted.h"
 #include "vm/qemu/vm_log.h"
 
 #define SPACE_MAX (UINT64_C(2) << 30)
@@ -78,15 +78,12 @@ static void advance_clock(struct vm_test_boot *test)
     test->starved |= test->lag_ms >= GUEST_TIMEOUT_MS;
 }
 
-static void on_running(void *context)
+static void on_running(void *)
 {
-    (void)context;
 }
 
-static void on_hardware(void *context, const struct ppn_vm_hardware *hardware)
+static void on_hardware(void *, const struct ppn_vm_hardware *)
 {
-    (void)context;
-    (void)hardware;
 }
 
 static void on_paused(void *context, const char *why, bool disk_full)
@@ -103,10 +100,9 @@ static void on_begun(void *context)
     vm_boot_reach(&test->verdict.boot, VM_BOOT_SYSTEM);
 }
 
-static void on_ready(void *context, bool errors)
+static void on_ready(void *context, [[maybe_unused]] bool errors)
 {
     struct vm_test_boot *test = context;
-    (void)errors;
     vm_boot_verdict_ready(&test->verdict, now_of(test));
 }
 
@@ -174,7 +170,7 @@ static void connect_qemu(struct vm_test_boot *test)
                                                   .on_guest_reset = on_guest_reset,
                                                   .on_lost = on_lost};
     char path[VM_SOCKET_PATH], uuid[PPN_UUID_TEXT];
-    vm_socket_path(test->directory_fd, "qmp.sock", path);
+    vm_socket_path(test->directory_fd, VM_MONITOR_SOCKET, path);
     ppn_request_id_text(&test->folder->scope->id, uuid);
     (void)!vm_qmp_open(test->folder->loop, path, uuid, &handler, test, &test->qmp, NULL);
 }

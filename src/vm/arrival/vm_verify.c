@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/mac.h"
-#include "base/slice.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
+#include "lib/base/slice.h"
+#include "lib/base/step.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/mac.h"
+#include "lib/model/vm_fields.h"
 #include "vm/net/vm_address.h"
 
 /* A guest may be missing an address, if its home machine had no IPv4 block when the VM was

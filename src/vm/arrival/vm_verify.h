@@ -24,7 +24,7 @@
  * The record arrives twice: with the offer, which is checked, and in the pack. All functions are
  * pure. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "vm/core/vm_msg.h"
 
 struct vm_granted {

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/limits.h"
-#include "base/name.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/limits.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
 #include "vm/core/vm_internal.h"
 
 struct vm_config vm_config_default(void)
@@ -61,6 +61,7 @@ static void no_deadlines(struct vm *vm)
 {
     vm->start_deadline = PPN_NEVER;
     vm->stop_deadline = PPN_NEVER;
+    vm->quit_deadline = PPN_NEVER;
     vm->press_at = PPN_NEVER;
     vm->reconnect_at = PPN_NEVER;
 }
@@ -137,11 +138,10 @@ static void launch(struct vm *vm, struct vm_update *update)
 void vm_kill_now(struct vm *vm, struct vm_update *update)
 {
     PPN_ASSERT(vm->process == VM_PROCESS_ALIVE);
-    if (vm->killed)
+    if (vm->killed && vm->quit_deadline.ns == PPN_NEVER.ns)
         return;
     vm->killed = true;
-    vm->stop_deadline = PPN_NEVER;
-    vm->press_at = PPN_NEVER;
+    vm->stop_deadline = vm->quit_deadline = vm->press_at = PPN_NEVER;
     vm_add_update(update, VM_UPDATE_KILL);
 }
 
@@ -171,6 +171,22 @@ static bool may_resume(const struct vm *vm)
     return !vm->record.transit.sealed || vm->leaving;
 }
 
+/* A QEMU that quits still writes to the disk, so it must be sound, and must still belong here. */
+static void quit(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+{
+    if (vm->killed)
+        return;
+    if (!vm->answers || !may_resume(vm) || vm->damage.metadata) {
+        vm_kill_now(vm, update);
+        return;
+    }
+
+    vm->killed = true;
+    vm->stop_deadline = vm->press_at = PPN_NEVER;
+    vm->quit_deadline = ppn_after(now, ppn_seconds(VM_QUIT_S));
+    vm_add_update(update, VM_UPDATE_QUIT);
+}
+
 void vm_press(struct vm *vm, struct ppn_instant now, struct vm_update *update)
 {
     vm->press_at = ppn_after(now, vm->config.press_interval);
@@ -192,8 +208,8 @@ static void ask_to_end(struct vm *vm, struct ppn_instant now, struct ppn_duratio
                        struct vm_update *update)
 {
     vm_change(vm, PPN_VM_STOPPING, update);
-    if (vm->process != VM_PROCESS_ALIVE)
-        return; /* ends as soon as the outcome of the launch is known */
+    if (vm->process != VM_PROCESS_ALIVE || vm->killed)
+        return; /* it is ending already, or ends as soon as the outcome of the launch is known */
     vm->stop_deadline = ppn_after(now, vm_stop_timeout(vm, timeout));
     if (vm->answers)
         vm_press(vm, now, update);
@@ -274,7 +290,8 @@ static void on_hold(struct vm *vm, const struct vm_event *event)
     vm->kept_off = vm->hold[0] && event->keep_off;
 }
 
-static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
+static enum ppn_error on_kill(struct vm *vm, struct ppn_instant now, bool may_quit,
+                              struct vm_update *update)
 {
     if (vm->record.removing && vm->process == VM_PROCESS_NONE)
         return PPN_ERROR_CONFLICT;
@@ -288,7 +305,9 @@ static enum ppn_error on_kill(struct vm *vm, struct vm_update *update)
         vm->record.want_running = false;
         vm_change(vm, PPN_VM_STOPPING, update);
     }
-    if (vm->process == VM_PROCESS_ALIVE)
+    if (vm->process == VM_PROCESS_ALIVE && may_quit)
+        quit(vm, now, update);
+    else if (vm->process == VM_PROCESS_ALIVE)
         vm_kill_now(vm, update);
     return PPN_OK;
 }
@@ -355,8 +374,10 @@ static void on_time(struct vm *vm, struct ppn_instant now, struct vm_update *upd
         call_off_shutdown(vm, update);
     if (ppn_due(vm->stop_deadline, now) && vm->process == VM_PROCESS_ALIVE) {
         vm->forced = true;
-        vm_kill_now(vm, update);
+        quit(vm, now, update);
     }
+    if (ppn_due(vm->quit_deadline, now))
+        vm_kill_now(vm, update);
     if (ppn_due(vm->press_at, now)) {
         vm->press_at = PPN_NEVER;
         if (vm->answers)
@@ -425,7 +446,7 @@ static enum ppn_error asked(struct vm *vm, struct ppn_instant now, const struct 
     case VM_EVENT_STOP:
         return on_stop(vm, now, event->stop_timeout, update);
     case VM_EVENT_KILL:
-        return on_kill(vm, update);
+        return on_kill(vm, now, event->quit, update);
     case VM_EVENT_OWN:
         if (vm->record.removing && vm->process == VM_PROCESS_NONE)
             return PPN_ERROR_CONFLICT; /* its folder is being deleted */
@@ -540,6 +561,7 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
 struct ppn_instant vm_deadline(const struct vm *vm)
 {
     struct ppn_instant at = ppn_earlier(vm->start_deadline, vm->stop_deadline);
+    at = ppn_earlier(at, vm->quit_deadline);
     at = ppn_earlier(at, vm_health_deadline(&vm->health));
     at = ppn_earlier(at, vm_report_deadline(&vm->report));
     return ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));

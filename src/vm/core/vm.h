@@ -24,6 +24,10 @@
  *   the host, any time          RESTORED_DEAD: WAITING, on the disk as the power cut left it
  *   the host, in cloud-init     the same, with a note; the guest repeats its login setup
  *
+ * SIGKILL loses the dirty bitmaps, so that the whole disk has to be read again. When the owner
+ * forces a guest off, or its shutdown times out, QEMU is therefore asked to quit first. That stops
+ * the guest without notice. Every other reason to end a guest sends SIGKILL, even during a quit.
+ *
  * A sealed VM (struct vm_transit) is neither launched nor continued, and takes no request but
  * KILL, DISOWN and OWN.
  *
@@ -32,9 +36,9 @@
  *
  * A guest that does not boot stays RUNNING, with its likely cause (vm_boot.h). */
 
-#include "base/error.h"
-#include "base/time.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/base/time.h"
+#include "lib/model/vm.h"
 #include "vm/core/vm_balloon.h"
 #include "vm/core/vm_boot.h"
 #include "vm/core/vm_health.h"
@@ -42,9 +46,10 @@
 #include "vm/core/vm_msg.h"
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
+enum { VM_QUIT_S = 5 };        /* from VM_UPDATE_QUIT to VM_UPDATE_KILL */
 
 /* A removal raises the config's revision by this much, so that an older copy of the VM does not
- * catch up through a few changes (ownership/removal.h). */
+ * catch up through a few changes (pool/ownership/removal.h). */
 enum { VM_REMOVAL_REVISIONS = 100 };
 
 struct vm_config {
@@ -64,8 +69,8 @@ enum vm_event_kind {
     VM_EVENT_TIME, /* the deadline came; also safe at any other time */
     /* Requests. */
     VM_EVENT_START,
-    VM_EVENT_STOP, /* power-down, and a kill after the time-out */
-    VM_EVENT_KILL,
+    VM_EVENT_STOP,      /* power-down, and a kill after the time-out */
+    VM_EVENT_KILL,      /* quit: see below */
     VM_EVENT_REMOVE,    /* as STOP, and then into the trash */
     VM_EVENT_DISOWN,    /* as KILL, and then into the trash; text: why, or NULL; revision */
     VM_EVENT_RESTORE,   /* out of the trash; text: a new name, or NULL */
@@ -118,6 +123,7 @@ struct vm_event {
     bool disk_full;                   /* PAUSED: goes on by itself once there is room */
     bool keep_off;                    /* HOLD: no launch */
     bool force;                       /* HALT: without asking the guest */
+    bool quit; /* KILL: QEMU may quit first. RESTORED_ALIVE: it was asked to quit already */
     bool for_move;                    /* HOST_OFF: the VM leaves, and the machine stays on */
     bool errors;
     bool locked; /* its node does not have its key */
@@ -137,7 +143,8 @@ enum vm_update_kind {
     VM_UPDATE_PUBLISH,      /* vm_info() differs from what was published */
     VM_UPDATE_CONNECT,      /* QMP to the process: RUNNING, PAUSED or QMP_LOST */
     VM_UPDATE_CONTINUE,     /* let the paused guest go on: RUNNING, or PAUSED again */
-    VM_UPDATE_POWERDOWN,    /* ask the guest to shut down (vm/host/vm_shutdown.h) */
+    VM_UPDATE_POWERDOWN,    /* ask the guest to shut down (vm/host/running/vm_shutdown.h) */
+    VM_UPDATE_QUIT,         /* ask QEMU to store its bitmaps and exit (vm_quit.h) */
     VM_UPDATE_KILL,         /* SIGKILL; EXITED follows */
     VM_UPDATE_FORGET,       /* the last update of a VM */
     VM_UPDATE_REMOVE_FILES, /* the VM's directory: FILES_REMOVED */
@@ -173,7 +180,7 @@ struct vm {
     enum vm_process process;
     bool answers;       /* QMP answers */
     bool ran;           /* QMP reported that this process runs the guest */
-    bool killed;        /* KILL was requested for this process */
+    bool killed;        /* QUIT or KILL was requested for this process */
     bool forced;        /* the guest was asked to shut down, and killed when it did not */
     bool guest_off;     /* the guest switched itself off, the exit is due */
     bool host_off;      /* it ends because the machine shuts down */
@@ -188,9 +195,9 @@ struct vm {
     enum vm_pause pause;
     bool tpm_lost;
     enum vm_vss_fault vss_fault; /* at the last freeze of this process */
-    char io_limits_failure[PPN_REASON_MAX / 2]; /* set by vm/host/vm_io_limits.c */
+    char io_limits_failure[PPN_REASON_MAX / 2]; /* set by vm/host/running/vm_io_limits.c */
     bool locked;
-    struct ppn_damage_status damage; /* set by vm/host/vm_damage.c */
+    struct ppn_damage_status damage; /* set by vm/host/damage/vm_damage.c */
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct ppn_packed_advice note_advice;
     struct vm_boot boot;           /* of this process */
@@ -200,7 +207,7 @@ struct vm {
     uint32_t crashes;              /* in a row */
     struct ppn_instant running;    /* since when; PPN_NEVER: not */
     struct ppn_instant start_at;   /* WAITING: not before */
-    struct ppn_instant start_deadline, stop_deadline, press_at, reconnect_at;
+    struct ppn_instant start_deadline, stop_deadline, quit_deadline, press_at, reconnect_at;
 };
 
 /* The record is either a new one (PREPARED; persist it yourself before people may rely on it) or

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_balloon.h"
 
-#include "base/number.h"
-#include "base/vm_fields.h"
+#include "lib/base/number.h"
+#include "lib/model/vm_fields.h"
 #include "vm/core/vm.h"
 
 #define MIB ((uint64_t)1 << 20)

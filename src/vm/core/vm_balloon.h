@@ -19,10 +19,9 @@
  * 3. The guest's reports never lower a share. They can show that it is starved, which lets
  *    vm_shares.h raise its share with memory that is free. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 struct vm;
 

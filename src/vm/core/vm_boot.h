@@ -10,12 +10,11 @@
  * of cloud-init, and its boot has settled. A DHCP lease alone is not enough, because an initramfs
  * may obtain a lease long before cloud-init starts. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
-#include "base/time.h"
-#include "base/vm.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "lib/model/vm.h"
 
 enum {
     VM_BOOT_SECTORS_BYTES = 16 * 1024, /* every boot loader reads more than this */

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/disk_layout.h"
-#include "base/endpoint.h"
-#include "base/mac.h"
-#include "base/vm_fields.h"
+#include "lib/base/assert.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/mac.h"
+#include "lib/model/vm_fields.h"
 #include "vm/core/vm_disk_use.h"
 #include "vm/core/vm_internal.h"
 

@@ -6,10 +6,9 @@
  * The guest changes its disk and memory while they are sent, so the move ends only if the backlog
  * shrinks. It has stalled when the backlog has reached no new low for a while. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 enum {
     VM_THROTTLE_STEP_PERCENT = 30, /* added whenever two passes have not made enough progress */

@@ -4,9 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/features.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
 
 /* A versioned CPU model is the same in every release of QEMU. These versions have no TSX. */
 static const struct {
@@ -40,8 +39,6 @@ static bool is_named(enum ppn_cpu_type type)
 void vm_cpu_pool_add(struct vm_cpu_pool *pool, const char *name, const struct ppn_profile *member,
                      bool rented)
 {
-    pool->lacking |= ~member->features;
-
     /* A machine without a named type cannot receive a live guest, and a rented machine must not
      * limit the pool. */
     if (rented || !is_named(member->cpu_type))
@@ -62,20 +59,15 @@ const char *vm_cpu_pool_limit(const struct vm_cpu_pool *pool)
 
 enum ppn_cpu_type vm_cpu_default_type(const struct vm_cpu_pool *pool, enum ppn_cpu_type own)
 {
-    /* An older node could neither run such a VM nor store its replica. */
-    if ((pool->lacking & PPN_FEATURE_CPU_TYPES) != 0)
-        return PPN_CPU_DEFAULT;
     return is_named(pool->type) && pool->type < own ? pool->type : own;
 }
 
-enum ppn_cpu_profile vm_cpu_default_profile(const struct vm_cpu_pool *pool,
-                                            const struct ppn_demand *asked)
+enum ppn_cpu_profile vm_cpu_default_profile(const struct ppn_demand *asked)
 {
-    /* If the owner requests a named model, it keeps its model number. As above, older nodes must be
-     * able to run the VM. The type `host` needs the profile on AMD, and still has nested
-     * virtualisation with it. */
+    /* If the owner requests a named model, it keeps its model number. The type `host` needs the
+     * profile on AMD, and still has nested virtualisation with it. */
     bool applies = asked->windows && asked->cpu_profile == PPN_CPU_PROFILE_DEFAULT &&
-                   !is_named(asked->cpu_type) && (pool->lacking & PPN_FEATURE_CPU_PROFILES) == 0;
+                   !is_named(asked->cpu_type);
     return applies ? PPN_CPU_PROFILE_WINDOWS : asked->cpu_profile;
 }
 

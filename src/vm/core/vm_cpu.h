@@ -7,18 +7,16 @@
  * has all features of another: newer ones dropped MPX and TSX. So a new VM gets one of QEMU's named
  * models, the newest that all machines of the pool can provide. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/cpu_type.h"
-#include "base/facts.h"
-#include "base/vm.h"
+#include "lib/model/cpu_type.h"
+#include "lib/model/facts.h"
+#include "lib/model/vm.h"
 
 enum { VM_CPU_MODEL_TEXT = 384 };
 
 /* What the members of a pool have in common. Start with zeros, and add each member. */
 struct vm_cpu_pool {
-    ppn_feature_set lacking; /* the features that some member does not have */
     /* the newest type that all of the owner's Intel machines support, or DEFAULT */
     enum ppn_cpu_type type;
     enum ppn_cpu_type newest;      /* the newest type that any of those machines supports */
@@ -35,8 +33,7 @@ const char *vm_cpu_pool_limit(const struct vm_cpu_pool *pool);
  * gets the CPU of its machine. */
 enum ppn_cpu_type vm_cpu_default_type(const struct vm_cpu_pool *pool, enum ppn_cpu_type own);
 /* Returns the CPU profile for a new VM. `asked` is the demand as the user requested it. */
-enum ppn_cpu_profile vm_cpu_default_profile(const struct vm_cpu_pool *pool,
-                                            const struct ppn_demand *asked);
+enum ppn_cpu_profile vm_cpu_default_profile(const struct ppn_demand *asked);
 
 /* The type with which a VM boots under KVM on a machine that has `best` in its profile. */
 enum ppn_cpu_type vm_cpu_given(enum ppn_cpu_type asked, enum ppn_cpu_type best);

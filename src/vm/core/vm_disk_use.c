@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_disk_use.h"
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "vm/core/vm.h"
 
 _Static_assert(VM_USES < 32, "a set of uses has a bit for each");

@@ -3,7 +3,7 @@
 
 /* Decides which work may use a VM's disk now. The caller names its own use and the set of current
  * uses, and one table gives the answer: proceed, wait for X, or X must yield.
- * vm/host/vm_disk_present.h collects the set.
+ * vm/host/state/vm_disk_present.h collects the set.
  *
  * Invariants, which tests/unit/vm/disk_use_test.c checks:
  * - Of two uses that conflict, neither may begin while the other is active.
@@ -12,7 +12,6 @@
  * - Work that can be interrupted checks the table again while it runs, and stops when the answer is
  *   WAIT. It gets that answer whenever another active use was told that this work must yield. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct vm;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_eviction.h"
 
-#include "base/disk.h"
-#include "base/limits.h"
-#include "base/thin.h"
+#include "lib/base/limits.h"
+#include "lib/model/disk.h"
+#include "lib/model/thin.h"
 
 enum {
     SLOTS_FREE = 16,       /* with fewer free slots, a VM is deleted */

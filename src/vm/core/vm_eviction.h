@@ -2,12 +2,11 @@
 #pragma once
 
 /* Decides which VM leaves the trash early when its machine runs short of space, slots or addresses.
- * Pure; vm/host/vm_trash_evict.h collects the facts and deletes the VM. */
+ * Pure; vm/host/space/vm_trash_evict.h collects the facts and deletes the VM. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 enum vm_shortage {
     VM_SHORT_OF_SPACE, /* existing VMs cannot write */

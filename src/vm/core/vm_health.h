@@ -14,8 +14,8 @@
  * Each change is sent to the entire pool. So whatever a guest writes, the state changes at most
  * once in VM_HEALTH_PAUSE_S. A later change is delayed, but never lost. */
 
-#include "base/app.h"
-#include "base/time.h"
+#include "lib/base/time.h"
+#include "lib/model/app.h"
 
 enum {
     VM_HEALTH_START_S = 600, /* multiplied by VM_BOOT_EMULATED without KVM */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "vm/core/vm_cpu.h"
 
 enum { ENCODING_VERSION = 1 };
@@ -58,9 +58,7 @@ bool vm_words_have(const char *words, const char *word)
     return false;
 }
 
-static bool refuse(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static bool refuse(char *why, const char *format, ...)
+[[gnu::format(printf, 2, 3)]] static bool refuse(char *why, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);

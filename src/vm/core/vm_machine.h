@@ -7,12 +7,11 @@
  * source describes them (struct vm_machine). The target compares that description with what its own
  * QEMU can provide (struct vm_offer), and later starts QEMU with exactly the guest's CPU. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm.h"
 
 enum {
     VM_FEATURES_TEXT = 6144, /* QEMU 10 knows about 400 features, with names of 12 bytes */

@@ -8,9 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
-#include "base/publication.h"
-#include "base/vm.h"
+#include "lib/base/id.h"
+#include "lib/model/publication.h"
+#include "lib/model/vm.h"
 
 /* A disk that was booted may hold the person's data, so it is never made anew. */
 enum vm_disk {

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/retry.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/retry.h"
 #include "vm/core/vm_internal.h"
 
 /* Handles the shell's observations of a VM's process, guest and disk. */
@@ -259,7 +259,7 @@ static void on_sample(struct vm *vm, struct ppn_instant now, const struct vm_boo
     struct vm_boot before = vm->boot;
     /* The counters of a guest that has moved here began at its arrival. */
     bool counted = !(vm->boot.adopted && vm->record.status.ready);
-    if (vm_ending(vm) && counted && vm_boot_in_firmware(sample))
+    if (vm_ending(vm) && !vm->killed && counted && vm_boot_in_firmware(sample))
         vm_kill_now(vm, update); /* nothing in there hears the power button */
     if (ppn_demand_by_hand(&vm->record.config.demand) || vm->record.status.rescue_boot) {
         vm->boot.watched = false; /* an installer waits for a person, and restarts as it likes */
@@ -369,10 +369,11 @@ static void on_qmp_lost(struct vm *vm, struct ppn_instant now)
     vm->reconnect_at = vm->killed ? PPN_NEVER : ppn_after(now, vm->config.reconnect_interval);
 }
 
-static void restored_alive(struct vm *vm, struct ppn_instant now, struct vm_update *update)
+static void restored_alive(struct vm *vm, struct ppn_instant now, bool quitting,
+                           struct vm_update *update)
 {
     vm->process = VM_PROCESS_ALIVE;
-    if (vm->record.status.state == PPN_VM_TRASHED) {
+    if (quitting || vm->record.status.state == PPN_VM_TRASHED) {
         vm_kill_now(vm, update);
         return;
     }
@@ -411,7 +412,7 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
 {
     switch ((int)event->kind) {
     case VM_EVENT_RESTORED_ALIVE:
-        restored_alive(vm, now, update);
+        restored_alive(vm, now, event->quit, update);
         return;
     case VM_EVENT_RESTORED_DEAD:
         restored_dead(vm, now, event->text, update);

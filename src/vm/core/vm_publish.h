@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
 
 /* Whether two publications of one VM have the same port on the same node or on the LAN, so that the
  * second replaces the first. A new LAN address replaces the old one. */

@@ -2,12 +2,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/disk_layout.h"
-#include "base/limits.h"
-#include "base/name.h"
-#include "base/qcow2_cache.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
+#include "lib/model/disk_layout.h"
+#include "lib/base/limits.h"
+#include "lib/base/name.h"
+#include "lib/model/qcow2_cache.h"
+#include "lib/base/step.h"
+#include "lib/model/vm_fields.h"
 #include "vm/core/vm_internal.h"
 
 #define MIB ((uint64_t)1 << 20)

@@ -6,10 +6,9 @@
  * block. This file decides which points are kept; vm/replica/vm_replica_recovery.h stores them.
  * Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
 
 enum { VM_RECOVERY_POINTS_MAX = 8, VM_RECOVERY_POINT_S = 7 * 24 * 3600 };
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 
 static bool take_word(const char **at, const char *word)
 {

@@ -20,8 +20,8 @@
 
 #include <stddef.h>
 
-#include "base/guest_report.h"
-#include "base/time.h"
+#include "lib/base/time.h"
+#include "lib/model/guest_report.h"
 
 enum {
     VM_REPORT_LINE_MAX = 255, /* the rest of a longer line is dropped */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_shares.h"
 
-#include "base/assert.h"
-#include "base/limits.h"
-#include "base/number.h"
-#include "base/vm_fields.h"
+#include "lib/base/assert.h"
+#include "lib/base/limits.h"
+#include "lib/base/number.h"
+#include "lib/model/vm_fields.h"
 
 enum {
     GROWTH_SHARE = 4, /* of its memory, by which a starved guest grows at a time */

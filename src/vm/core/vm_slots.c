@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "base/assert.h"
-#include "base/limits.h"
+#include "lib/base/assert.h"
+#include "lib/base/limits.h"
 #include "vm/core/vm.h"
 
 void vm_slots_separate(struct vm_slot *slots, uint32_t count)

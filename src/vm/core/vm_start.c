@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_start.h"
 
-#include "base/priority.h"
+#include "lib/model/priority.h"
 
 enum { BOOT_S = 20 };
 

@@ -2,13 +2,13 @@
 #pragma once
 
 /* In which order a node starts the VMs that wait (after its own boot, a crash, a lack of memory):
- * that of base/priority.h, and few at a time, because guests that boot together on one old disk all
+ * that of lib/model/priority.h, and few at a time, because guests that boot together on one old disk all
  * take longer than one after another. Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 #include "vm/core/vm.h"
 
 enum { VM_STARTS_MAX = 2 }; /* guests that boot at the same time */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/core/vm_internal.h"
 
 /* A removed VM stays where it is, with its disk and its record; only its state says that it is in

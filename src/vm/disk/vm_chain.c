@@ -7,9 +7,9 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "base/assert.h"
-#include "base/number.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/image/image_qcow2_decode.h"
 
 enum { BITS_MIN_EXTENDED = 14, DEFLATE_BITS = 12 };
 enum { L1_COUNT_MAX = 4 * 1024 * 1024, PAGE_BYTES = 4096 };

@@ -8,9 +8,9 @@
  * qemu-img cannot do this work: it can return selected blocks only by writing them to a file, and
  * it reads zeros where a file is truncated. */
 
-#include "base/error.h"
-#include "image/image_format.h"
-#include "image/image_reader.h"
+#include "lib/base/error.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_reader.h"
 
 enum { VM_CHAIN_LAYERS_MAX = 12 };
 

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_sparse.h"
+#include "lib/base/number.h"
+#include "lib/os/os_sparse.h"
 #include "vm/disk/vm_chain.h"
 
 enum { ALIGNMENT = 4096, AHEAD_BLOCK = 64 * 1024, AHEAD_MAX = 1024 * 1024 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn-check checks or salvages the metadata of a VM's disk (image/check/qcow2_check.h). It is a
+/* ppn-check checks or salvages the metadata of a VM's disk (lib/image/check/qcow2_check.h). It is a
  * confined program, because a guest may have taken over the QEMU that wrote the disk. */
 
 #include <endian.h>
@@ -12,12 +12,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "image/check/qcow2_check.h"
-#include "unpack/confine.h"
+#include "lib/image/check/qcow2_check.h"
+#include "lib/unpack/confine.h"
 #include "vm/disk/vm_check_protocol.h"
 #include "vm/job/vm_helper_child.h"
 
-enum { BLOCK = 4096, QUIET_S = 2 };
+enum { BLOCK = 4096, QUIET_S = 2, CACHED_MAX = 256 << 20 };
 
 static _Alignas(BLOCK) uint8_t buffer[QCOW2_READ_MAX + BLOCK];
 static uint64_t spare_bytes;
@@ -37,17 +37,15 @@ static struct stat status(void)
     return about;
 }
 
-static uint64_t file_size(void *context)
+static uint64_t file_size(void *)
 {
-    (void)context;
     return (uint64_t)status().st_size;
 }
 
 /* Timestamps are coarse, so only an old one is certain to change with the next write. */
-static uint64_t file_version(void *context)
+static uint64_t file_version(void *)
 {
     time_t changed = status().st_mtime;
-    (void)context;
     return time(NULL) - changed >= QUIET_S ? (uint64_t)changed : 0;
 }
 
@@ -69,9 +67,24 @@ static bool read_file(void *context, uint64_t offset, uint8_t *bytes, size_t siz
     return true;
 }
 
-static bool has_space(void *context, uint64_t bytes)
+/* QEMU reads its tables in small parts, and each would need a seek (lib/model/qcow2_cache.h). So the
+ * kernel is asked to cache what has proved readable, while the drive still has it in its own cache.
+ * The check does not wait for that. The limit keeps the tables of snapshots, which come last, from
+ * displacing the others. */
+static bool read_and_cache(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
-    (void)context;
+    static uint64_t cached_bytes;
+    if (!read_file(context, offset, bytes, size))
+        return false;
+
+    if (cached_bytes < CACHED_MAX)
+        (void)readahead(VM_CHECK_FD_DISK, (off_t)offset, size);
+    cached_bytes += size;
+    return true;
+}
+
+static bool has_space(void *, uint64_t bytes)
+{
     return bytes <= spare_bytes;
 }
 
@@ -88,9 +101,8 @@ static bool copy_to_kept(uint64_t offset, size_t size)
 }
 
 /* The copy is a sparse file with the same offsets as the disk. Unreadable sectors remain holes. */
-static void keep(void *context, uint64_t offset, uint64_t size)
+static void keep(void *, uint64_t offset, uint64_t size)
 {
-    (void)context;
     spare_bytes -= size;
     if (size <= QCOW2_READ_MAX && copy_to_kept(offset, size))
         return;
@@ -107,10 +119,9 @@ static void sync_kept(void)
     kept_unsynced = false;
 }
 
-static void write_file(void *context, uint64_t offset, uint64_t value)
+static void write_file(void *, uint64_t offset, uint64_t value)
 {
     uint64_t stored = htobe64(value);
-    (void)context;
 
     sync_kept();
     (void)fcntl(VM_CHECK_FD_DISK, F_SETFL, 0);
@@ -120,29 +131,27 @@ static void write_file(void *context, uint64_t offset, uint64_t value)
 }
 
 /* Punches a hole, which works even if the sector would stay unreadable after a write. */
-static bool erase(void *context, uint64_t offset)
+static bool erase(void *, uint64_t offset)
 {
-    (void)context;
     sync_kept();
     return fallocate(VM_CHECK_FD_DISK, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset,
                      QCOW2_SECTOR_BYTES) == 0;
 }
 
-static void *get_memory(void *context, size_t size)
+static void *get_memory(void *, size_t size)
 {
     static void *memory;
-    (void)context;
 
     free(memory);
     memory = calloc(1, size);
     return memory;
 }
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
     static const struct qcow2_file file = {.size = file_size,
                                            .version = file_version,
-                                           .read = read_file,
+                                           .read = read_and_cache,
                                            .memory = get_memory,
                                            .write = write_file,
                                            .keep = keep,
@@ -150,7 +159,6 @@ int main(int argc, char **argv)
                                            .erase = erase};
     struct vm_check_request request;
     struct vm_check_answer answer = {0};
-    (void)argv;
 
     vm_helper_begin(argc, &request, sizeof(request), VM_CHECK_PROTOCOL);
     unpack_confine();

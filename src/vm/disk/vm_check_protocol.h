@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "image/check/qcow2_check.h"
+#include "lib/image/check/qcow2_check.h"
 
 enum { VM_CHECK_PROTOCOL = 1, VM_CHECK_FD_DISK = 3, VM_CHECK_FD_KEPT = 4 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* ppn-flatten streams a snapshot and its base image as one qcow2 file, without storing that file.
- * See vm/host/vm_flatten.h. qemu-img cannot do this, because it does not write qcow2 files
+ * See vm/host/damage/vm_flatten.h. qemu-img cannot do this, because it does not write qcow2 files
  * sequentially.
  *
  * The file consists of the header, the L1 table, the refcount table, the refcount blocks, the L2
@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "image/image_qcow2_encode.h"
-#include "os/os_sha256.h"
-#include "unpack/confine.h"
+#include "lib/image/image_qcow2_encode.h"
+#include "lib/os/os_sha256.h"
+#include "lib/unpack/confine.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/job/vm_helper_child.h"
@@ -228,19 +228,17 @@ static void emit_file(void)
 }
 
 /* As in emit, the data is valid if the snapshot is still there afterwards. */
-static bool serve_read(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+static bool serve_read(void *, uint64_t offset, uint8_t *bytes, size_t size)
 {
     bool ok = vm_chain_read(chain, 0, offset, bytes, size);
-    (void)context;
     (void)open_snapshot();
     if (!ok)
         finish(PPN_ERROR_CORRUPT, "the disk is damaged, or cannot be read");
     return true;
 }
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
-    (void)argv;
     vm_helper_begin(argc, &request, sizeof(request), VM_FLATTEN_PROTOCOL);
     (void)signal(SIGPIPE, SIG_IGN);
     os_sha256_begin(&sha);

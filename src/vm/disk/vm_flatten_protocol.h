@@ -4,7 +4,7 @@
 /* The protocol between the daemon and ppn-flatten (vm/job/vm_helper.h). Numbers are in host byte
  * order. */
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "vm/disk/vm_snapshots.h"
 
 enum { VM_FLATTEN_PROTOCOL = 1 };

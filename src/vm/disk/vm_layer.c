@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: ISC
 #include "vm/disk/vm_layer.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
 #include "vm/qemu/vm_output.h"
 
 #define DEFAULT_OPTIONS "-ocompat=1.1"

@@ -9,9 +9,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/image/image_qcow2_decode.h"
 #include "vm/qemu/vm_argv.h"
 
 enum { VM_LAYER_HEADER = QCOW2_V3_HEADER };

@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "encryption/keys/core/vm_key.h"
-#include "os/os_file.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_file.h"
+#include "pool/keys/vm_key.h"
 #include "vm/job/vm_img_bitmaps.h"
 
 /* A write that allocates in both qcow2 images costs one more fdatasync than usual. To make that

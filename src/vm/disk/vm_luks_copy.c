@@ -22,12 +22,11 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/assert.h"
-#include "base/vm_fields.h"
-#include "encryption/keys/core/vm_key.h"
-#include "os/os_file.h"
+#include "lib/base/assert.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_file.h"
+#include "pool/keys/vm_key.h"
 #include "vm/core/vm.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/job/vm_img_bitmaps.h"
@@ -122,12 +121,11 @@ static json_t *diff_node(const struct vm_luks_copy *copy)
  * disk. */
 static char *diff_layout(void)
 {
-    json_t *spare = vm_img_layer_file(SPARE);
+    json_auto_t *spare = vm_img_layer_file(SPARE);
     char *text = NULL;
     if (!spare || asprintf(&text, "-ocluster_size=32k,data_file=%s",
                            json_string_value(json_object_get(spare, "filename"))) < 0)
         text = NULL;
-    json_decref(spare);
     return text;
 }
 

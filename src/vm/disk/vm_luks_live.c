@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/name.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
 #include "vm/qemu/vm_argv.h"
@@ -238,11 +238,8 @@ static void on_done(void *context, const struct ppn_failure *failure)
     config.done(config.context, failure);
 }
 
-static void ignore_event(void *context, const char *name, json_t *data)
+static void ignore_event(void *, const char *, json_t *)
 {
-    (void)context;
-    (void)name;
-    (void)data;
 }
 
 static struct vm_qmp *find_qmp(const struct vm_script *script)

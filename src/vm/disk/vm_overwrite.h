@@ -4,7 +4,6 @@
 /* Overwrites a file with zeros. It works in steps, because one large sync at the end would delay
  * the syncs of all guests. Holes are skipped, so it needs no extra disk space. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { VM_OVERWRITE_STEP_BYTES = 16 << 20 };

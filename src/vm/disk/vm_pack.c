@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/disk/vm_pack.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,15 +8,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "os/os_file.h"
-#include "replica/core/replica_codec.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/disk/vm_timeline.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_firmware_file.h"
+#include "vm/replica/core/replica_codec.h"
 
 static const char magic[] = "ppn-pack-1\n";
 static const char record_name[] = "record.json";
@@ -250,9 +249,8 @@ enum ppn_error vm_pack_write(const char *directory, const char *record, struct p
 {
     /* An encrypted VM's console log is left out, because it is plaintext from before the
      * encryption. */
-    json_t *root = json_loads(record, 0, NULL);
+    json_auto_t *root = json_loads(record, 0, NULL);
     bool encrypted = json_is_true(json_object_get(root, "encrypted"));
-    json_decref(root);
     return write_pack(directory, VM_PACK_FILE, record,
                       encrypted ? is_packed_without_log : is_packed_as_is, failure);
 }

@@ -12,8 +12,8 @@
 
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 #define VM_PACK_FILE "folder.pack"
 enum { VM_PACK_NAME = 64, VM_PACK_ENTRY = VM_PACK_NAME + 8, VM_PACK_ENTRIES_MAX = 512 };

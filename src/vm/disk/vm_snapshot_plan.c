@@ -5,9 +5,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/space.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/model/space.h"
 
 enum { INTERRUPTIONS_MAX = 5 };
 static const struct ppn_request_id no_task;

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Decides the steps of taking, removing and reverting to a snapshot. Pure. The shell
- * (vm/host/vm_snapshot.h) asks for the next action, does it, and reports the result.
+ * (vm/host/operations/vm_snapshot.h) asks for the next action, does it, and reports the result.
  *
  * The list of snapshots records each intended change before the disk is changed. Every operation
  * first compares the list with the disk, and completes any unfinished work. After a crash, the same

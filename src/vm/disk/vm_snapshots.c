@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/disk_fit.h"
-#include "base/json.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/model/disk_fit.h"
 
 #define TAG_PREFIX       "ppn-"
 #define TEMPORARY_PREFIX "ppn-temporary-"

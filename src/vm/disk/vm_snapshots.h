@@ -5,15 +5,14 @@
  * themselves are inside disk.qcow2, each under a tag derived from its id. Each snapshot's firmware
  * state is in separate files. PPN 0.2.0 ignores all of these, and runs the VM as before. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/slice.h"
-#include "base/vm.h"
-#include "base/vm_firmware_state.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm.h"
+#include "lib/model/vm_firmware_state.h"
 
 enum {
     VM_SNAPSHOTS_TAKEN_MAX = 32, /* the limit for snapshots that users take */
@@ -78,7 +77,7 @@ bool vm_snapshots_own_file(const char *name);
 
 const char *vm_snapshot_guest_name(enum vm_snapshot_guest guest);
 
-/* Returns CONFLICT if the snapshot has more or larger disks than the config (base/disk_fit.h). */
+/* Returns CONFLICT if the snapshot has more or larger disks than the config (lib/model/disk_fit.h). */
 enum ppn_error vm_snapshot_check_fit(const struct vm_snapshot *snapshot,
                                      const struct ppn_vm_config *config,
                                      struct ppn_failure *failure) PPN_CHECK;

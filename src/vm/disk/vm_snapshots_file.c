@@ -9,11 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/disk_layout.h"
-#include "base/json.h"
-#include "base/log.h"
-#include "os/os_file.h"
-#include "vm/disk/vm_layer.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/model/disk_layout.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_uefi.h"
@@ -73,13 +72,11 @@ char *vm_snapshots_text(const struct vm_snapshots *list)
     bool ok = true;
     for (uint32_t i = 0; i < list->count; i++)
         ok &= json_array_append_new(all, snapshot_json(&list->all[i])) == 0;
-    json_t *root = json_pack("{s:i, s:o, s:o, s:b, s:I, s:o}", "version", VM_SNAPSHOTS_VERSION,
-                             "reverting", ppn_json_uuid(&list->reverting), "reverted",
-                             ppn_json_uuid(&list->reverted), "unchecked", list->unchecked,
-                             "held_bytes", (json_int_t)list->held_bytes, "snapshots", all);
-    char *text = root && ok ? json_dumps(root, JSON_INDENT(1)) : NULL;
-    json_decref(root);
-    return text;
+    json_auto_t *root = json_pack("{s:i, s:o, s:o, s:b, s:I, s:o}", "version", VM_SNAPSHOTS_VERSION,
+                                  "reverting", ppn_json_uuid(&list->reverting), "reverted",
+                                  ppn_json_uuid(&list->reverted), "unchecked", list->unchecked,
+                                  "held_bytes", (json_int_t)list->held_bytes, "snapshots", all);
+    return root && ok ? json_dumps(root, JSON_INDENT(1)) : NULL;
 }
 
 static bool parse_name(char to[static PPN_NAME_MAX + 1], const char *name)

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "os/os_file.h"
-#include "replica/core/replica_codec.h"
+#include "lib/os/os_file.h"
+#include "vm/replica/core/replica_codec.h"
 
 #define SPARE_FILE "timeline.old" /* reserves the space for the next write */
 

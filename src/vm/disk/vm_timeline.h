@@ -2,10 +2,10 @@
 #pragma once
 
 /* Reads and writes the file in a VM's folder that stores its timeline
- * (replica/core/replica_timeline.h). Both functions block. */
+ * (vm/replica/core/replica_timeline.h). Both functions block. */
 
-#include "base/error.h"
-#include "replica/core/replica_timeline.h"
+#include "lib/base/error.h"
+#include "vm/replica/core/replica_timeline.h"
 
 #define VM_TIMELINE_FILE "timeline"
 

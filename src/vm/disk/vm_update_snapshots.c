@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/number.h"
+#include "lib/base/number.h"
 #include "vm/core/vm_recovery_point.h"
 
 static const uint8_t mark[] = {'u', 'p', 'd', 't'};

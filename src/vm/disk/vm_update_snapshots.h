@@ -29,7 +29,7 @@ const struct vm_snapshot *vm_update_snapshot_expendable(const struct vm_snapshot
  * space. */
 uint64_t vm_update_growth_bytes(uint64_t disk_bytes);
 
-/* `unreserved_bytes` and `free_bytes` exclude the machine's own reserve (base/disk.h). */
+/* `unreserved_bytes` and `free_bytes` exclude the machine's own reserve (lib/model/disk.h). */
 struct vm_update_space {
     uint64_t disk_bytes;
     uint64_t own_bytes; /* the unused part of the VM's reservation */

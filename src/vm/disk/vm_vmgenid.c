@@ -3,7 +3,7 @@
 
 #include <sodium.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 /* The epoch since which the VM has changed owners only by moves. */
 static uint64_t first_epoch(const struct vm_record *record)

@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 #include "vm/guest/vm_agent.h"
 
 /* A guest that never stops sending must not keep a CPU of its host busy. */

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/json.h"
+#include "lib/base/json.h"
 
 /* This byte never occurs in JSON. The agent sends it before it answers guest-sync-delimited. */
 enum { DELIMITER = 0xff };
@@ -67,11 +67,11 @@ static struct vm_agent_facts facts_of(const json_t *value)
     const json_t *status = json_object_get(value, "exitcode");
 
     return (struct vm_agent_facts){
-        .windows = strcmp(ppn_json_text(value, "id"), "mswindows") == 0 ||
+        .windows = ppn_json_is(value, "id", "mswindows") ||
                    strncmp(first_name, volume, strlen(volume)) == 0,
         .has_vss_option = has_vss_option(ppn_json_text(value, "version")),
         .pid = json_integer_value(json_object_get(value, "pid")),
-        .exited = json_is_true(json_object_get(value, "exited")),
+        .exited = ppn_json_flag(value, "exited"),
         .succeeded = json_is_integer(status) && json_integer_value(status) == 0};
 }
 

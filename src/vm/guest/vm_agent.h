@@ -3,11 +3,10 @@
 
 /* Parses the answers of qemu-guest-agent, and defines how ppn-freeze talks to its parent. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/guest_report.h"
+#include "lib/model/guest_report.h"
 
 enum {
     VM_AGENT_LINE_MAX = 128 * 1024, /* about 300 file systems */

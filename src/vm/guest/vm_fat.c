@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/number.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
 
 /* Microsoft, "FAT: General Overview of On-Disk Format", 1.03. */
 enum {

@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 enum {
     VM_FAT_BYTES = 256 * 1024, /* of every image */

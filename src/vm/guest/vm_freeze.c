@@ -3,23 +3,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "os/os_stream.h"
+#include "lib/base/json.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_stream.h"
 #include "vm/guest/vm_agent.h"
-#include "vm/json/vm_json.h"
 #include "vm/qemu/vm_launch.h"
 
 bool vm_freeze_has_agent(const json_t *ports)
 {
-    return json_is_true(json_object_get(ppn_json_item(ports, "label", "agent"), "frontend-open"));
+    return ppn_json_flag(ppn_json_item(ports, "label", "agent"), "frontend-open");
 }
 
 static void hang_up(struct vm_freeze *freeze)
@@ -64,11 +61,10 @@ static void on_child_end(void *context, const struct os_child_result *result)
 }
 
 /* Reads the one byte in which ppn-freeze reports whether the guest is frozen. */
-static void on_word(void *context, unsigned ready)
+static void on_word(void *context, unsigned)
 {
     struct vm_freeze *freeze = context;
     char word = VM_AGENT_NOT_FROZEN;
-    (void)ready;
     if (recv(freeze->fd, &word, 1, MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     os_io_stop(&freeze->io);

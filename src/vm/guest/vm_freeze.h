@@ -5,11 +5,9 @@
  * talks to the guest, as the user nobody. The struct is embedded in its owner and starts as zeros.
  * Each callback is called once, from the loop. */
 
-#include <stdbool.h>
-
-#include "base/error.h"
-#include "os/os_child.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_loop.h"
 #include "vm/core/vm.h"
 
 typedef void vm_freeze_fn(void *context, bool frozen);

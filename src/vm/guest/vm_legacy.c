@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_file.h"
+#include "lib/base/number.h"
+#include "lib/os/os_file.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_seed.h"
 
@@ -77,13 +77,13 @@ static json_t *with_boothook(struct ppn_slice vendor)
     size_t header = strlen(ARCHIVE_HEADER);
     if (vendor.size < header || memcmp(vendor.data, ARCHIVE_HEADER, header) != 0)
         return NULL;
-    json_t *parts = json_loadb((const char *)vendor.data + header, vendor.size - header, 0, NULL);
+    json_auto_t *parts =
+        json_loadb((const char *)vendor.data + header, vendor.size - header, 0, NULL);
     json_t *hook =
         json_pack("{s:s, s:s}", "type", "text/cloud-boothook", "content", follow_seed_script);
     char *text = json_array_append_new(parts, hook) == 0 ? json_dumps(parts, JSON_COMPACT) : NULL;
     json_t *archive = text ? json_sprintf(ARCHIVE_HEADER "%s\n", text) : NULL;
     free(text);
-    json_decref(parts);
     return archive;
 }
 
@@ -100,7 +100,7 @@ enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *add
     for (size_t i = 0; i < NETWORK_CONFIG; i++)
         if (!find_file(old, i, &files[i].bytes))
             return PPN_ERROR_INVALID;
-    json_t *vendor = with_boothook(files[VENDOR_DATA].bytes);
+    json_auto_t *vendor = with_boothook(files[VENDOR_DATA].bytes);
     if (!vendor)
         return PPN_ERROR_INVALID;
     struct vm_seed seed = {.spec = &no_spec, .address = *address};
@@ -112,7 +112,6 @@ enum ppn_error vm_legacy_seed(struct ppn_slice old, const struct vm_address *add
         error = vm_fat_build(image, "CIDATA", files, FILE_COUNT);
     }
     free(network);
-    json_decref(vendor);
     return error;
 }
 

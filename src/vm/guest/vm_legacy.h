@@ -5,8 +5,8 @@
  * other machine can reach, and do not know the keys of `ppn ssh`. Such a VM gets an address of the
  * pool when it starts, and a seed that tells its guest so. daemon/migrate.h writes its record. */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 #include "vm/core/vm_msg.h"
 #include "vm/guest/vm_login.h"
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/slice.h"
+#include "lib/base/assert.h"
+#include "lib/base/slice.h"
 
 #define KEY_TYPE         "ssh-ed25519"
 #define CERTIFICATE_TYPE "ssh-ed25519-cert-v01@openssh.com"

@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/model/vm.h"
 
 enum {
     VM_LOGIN_SECRET = 32,

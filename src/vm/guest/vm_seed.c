@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/mac.h"
-#include "base/name.h"
-#include "os/os_address.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/mac.h"
+#include "lib/base/name.h"
+#include "lib/os/os_address.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_login.h"
 #include "vm/guest/vm_seed_lan.h"

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/model/vm.h"
 #include "vm/net/vm_address.h"
 
 struct vm_seed {

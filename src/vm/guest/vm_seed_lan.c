@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "vm/guest/vm_seed_lan.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mac.h"
+#include "lib/model/mac.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_seed.h"
 

@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_address.h"
 
 struct vm_seed_lan {

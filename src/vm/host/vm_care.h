@@ -3,7 +3,7 @@
 
 /* The periodic work of vm_host. */
 
-#include "vm/host/vm_host_types.h"
+#include "vm/host/state/vm_host_types.h"
 
 void vm_care_open(struct vm_host *host);
 void vm_care_close(struct vm_host *host);

@@ -4,11 +4,10 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "vm/host/vm_host.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_keys.h"
-#include "vm/host/vm_seed_job.h"
-#include "vm/host/vm_state.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/instance/vm_seed_job.h"
+#include "vm/host/state/vm_keys.h"
+#include "vm/host/state/vm_state.h"
 #include "vm/secret/vm_firewall_tag.h"
 #include "vm/secret/vm_seed_crypt.h"
 

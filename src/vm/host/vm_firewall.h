@@ -4,7 +4,7 @@
 /* Connects the firewall settings in the records of VMs to the machine's network (vm/net/vm_nic.h)
  * and to the keys of sealed VMs (vm/secret/vm_firewall_tag.h). */
 
-#include "base/vm.h"
+#include "lib/model/vm.h"
 
 struct vm_host;
 

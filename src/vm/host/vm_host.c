@@ -5,23 +5,23 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
-#include "host/cpu_type.h"
-#include "os/os_btrfs.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
+#include "lib/model/vm_fields.h"
+#include "lib/host/cpu_type.h"
+#include "lib/os/os_btrfs.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/host/vm_balloons.h"
-#include "vm/host/vm_check.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_seed_job.h"
-#include "vm/host/vm_thin.h"
-#include "vm/host/vm_trash_link.h"
-#include "vm/host/vm_keys.h"
+#include "vm/host/running/vm_balloons.h"
+#include "vm/host/damage/vm_check.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/instance/vm_seed_job.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_trash_link.h"
+#include "vm/host/state/vm_keys.h"
 #include "vm/qemu/vm_cgroup.h"
 #include "vm/qemu/vm_log.h"
 
@@ -235,6 +235,17 @@ enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *i
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id)
 {
     return ask(host, id, &(struct vm_event){.kind = VM_EVENT_KILL});
+}
+
+enum ppn_error vm_host_quit(struct vm_host *host, const struct ppn_request_id *id)
+{
+    return ask(host, id, &(struct vm_event){.kind = VM_EVENT_KILL, .quit = true});
+}
+
+bool vm_host_is_dying(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    return instance && instance->vm.killed;
 }
 
 static enum ppn_error remove_by(struct vm_host *host, const struct ppn_request_id *id,

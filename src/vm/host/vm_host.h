@@ -11,22 +11,22 @@
  * the sockets, and with UEFI uefi-vars.fd. QEMU holds a lock on `lock` for its whole life, which is
  * how a later daemon knows, without trusting a pid file, whether it is alive. disk.qcow2 is an
  * overlay: the VM also needs its image in STATE/images. An encrypted VM needs none, and has its
- * console.log in the runtime folder (vm/host/vm_runtime.h).
+ * console.log in the runtime folder (vm/host/state/vm_runtime.h).
  *
  * By itself, vm_host starts the VMs that should run and do not (vm_start.h), resumes guests that a
  * full disk paused, and empties the trash. No file of a VM that ran is deleted in any other way. */
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/time.h"
-#include "base/vm.h"
-#include "image/image_format.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "lib/model/vm.h"
+#include "lib/image/image_format.h"
 #include "vm/core/vm_msg.h"
 #include "vm/host/vm_care.h"
-#include "vm/host/vm_command.h"
-#include "vm/host/vm_host_types.h"
+#include "vm/host/running/vm_command.h"
+#include "vm/host/state/vm_host_types.h"
 #include "vm/host/vm_preparation.h"
-#include "vm/host/vm_resources.h"
+#include "vm/host/state/vm_resources.h"
 #include "vm/net/vm_pool.h"
 #include "vm/net/vm_published.h"
 #include "vm/qemu/vm_console.h"
@@ -90,6 +90,11 @@ enum ppn_error vm_host_want(struct vm_host *host, const struct ppn_request_id *i
 enum ppn_error vm_host_stop(struct vm_host *host, const struct ppn_request_id *id,
                             struct ppn_duration timeout) PPN_CHECK; /* 0: PPN_SHUTDOWN_*; then killed */
 enum ppn_error vm_host_kill(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
+/* As kill, but QEMU gets a few seconds to store its bitmaps. It is not for a guest that may also be
+ * running elsewhere. */
+enum ppn_error vm_host_quit(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
+/* Whether the VM's QEMU has been forced off, but has not ended yet. */
+bool vm_host_is_dying(const struct vm_host *host, const struct ppn_request_id *id);
 enum ppn_error vm_host_remove(struct vm_host *host, const struct ppn_request_id *id) PPN_CHECK;
 /* Removes a copy that must not run here, without waiting for its guest to shut down. The trash
  * shows the reason, if there is one; the string must stay valid. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "vm/host/vm_host_types.h"
+#include "vm/host/state/vm_host_types.h"
 
 struct vm_pool;
 struct vm_preparation;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
 #include "vm/host/vm_preparation.h"
 
 static enum ppn_error change(struct vm_host *host, enum vm_event_kind kind,

@@ -5,20 +5,20 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
-#include "os/os_btrfs.h"
-#include "os/os_file.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_btrfs.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_layer.h"
-#include "vm/host/vm_aside.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_hardware_id.h"
+#include "vm/host/control/vm_aside.h"
+#include "vm/host/control/vm_hardware_id.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/instance/vm_jobs.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_jobs.h"
 
 /* Derives the slot from the owner of the disk file, because a guest may still run as that user. */
 static uint32_t slot_of_disk(const struct vm_host *host, const char *directory)

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 static const char magic[] = "ppn-sums";
 enum { MAGIC_BYTES = sizeof(magic) - 1, VERSION = 1 };
@@ -140,6 +140,11 @@ static enum ppn_error put_entry(void *context, const struct vm_checksums_entry *
                ppn_slice(entry->sum.bytes, VM_CHECKSUM_BYTES));
 }
 
+static enum ppn_error clear_entry(void *context, const struct vm_checksums_entry *entry)
+{
+    return put_entry(context, &(struct vm_checksums_entry){.block = entry->block});
+}
+
 enum ppn_error vm_checksums_merge(const struct vm_checksums_merging *merging,
                                   struct ppn_failure *failure)
 {
@@ -153,7 +158,8 @@ enum ppn_error vm_checksums_merge(const struct vm_checksums_merging *merging,
     enum ppn_error error =
         merging->from_scratch ? put(&table, 0, ppn_slice(header, sizeof(header))) : PPN_OK;
     if (!error)
-        error = vm_checksums_each(merging->list, blocks, put_entry, &table, failure);
+        error = vm_checksums_each(merging->list, blocks, merging->clears ? clear_entry : put_entry,
+                                  &table, failure);
     if (!error && (ftruncate(table.fd, (off_t)vm_checksums_offset(blocks)) != 0 ||
                    (!merging->unsynced && fsync(table.fd) != 0)))
         error = os_fail(failure, "%s", table.path);

@@ -19,8 +19,8 @@
  * QEMU's last flush may or may not be listed, and an inconsistent block is listed as unreadable.
  * Its running time depends on the amount of data, not on the size of the disk. */
 
-#include "base/id.h"
-#include "os/os_space.h"
+#include "lib/base/id.h"
+#include "lib/os/os_space.h"
 #include "vm/job/vm_img.h"
 
 enum {
@@ -76,7 +76,8 @@ struct vm_checksums_merging {
     uint32_t block_bits;
     uint64_t disk_bytes; /* checksums beyond this size are dropped */
     bool from_scratch;   /* the list was made without a table, so the table starts empty */
-    bool unsynced;       /* the caller syncs the table */
+    bool clears;   /* the listed blocks get zeros, which in an incomplete table mean "missing" */
+    bool unsynced; /* the caller syncs the table */
 };
 /* Updates the table in place and syncs it, but not its folder. Repeat after a crash or an error. */
 enum ppn_error vm_checksums_merge(const struct vm_checksums_merging *merging,
@@ -113,6 +114,9 @@ struct vm_checksums_config {
     const char *table;   /* if NULL, the disk is compared with a disk of zeros */
     /* this file is replaced, but not synced; if NULL, blocks are only counted */
     const char *list;
+    /* Unless NULL, a list of checksums that are already known. Its blocks are not read, and are always
+     * listed. It cannot be combined with `increment`. */
+    const char *known;
     /* If above 0, the content of each listed block is written to this file at its offset in the
      * disk. Blocks of zeros are skipped. The caller still owns the descriptor. */
     int data_fd;

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* Runs ppn-sums as a confined child, and validates its answer. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "os/os_file.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
 #include "vm/increment/vm_sums_protocol.h"
 #include "vm/job/vm_helper.h"
 #include "vm/qemu/vm_output.h"
@@ -24,16 +23,6 @@ struct vm_checksums {
     void *context;
 };
 
-static enum ppn_error add_file(struct os_child_config *child, const char *path, int flags,
-                               int child_fd, struct ppn_failure *failure)
-{
-    int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return os_fail(failure, "%s", path);
-    child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
-    return PPN_OK;
-}
-
 static bool reads_list(const struct vm_checksums_config *config)
 {
     return config->committed || config->extract;
@@ -46,22 +35,24 @@ static enum ppn_error add_files(struct os_child_config *child,
 {
     enum ppn_error error = PPN_OK;
     for (uint32_t i = 0; !error && i < config->layer_count; i++)
-        error = add_file(child, config->layers[i].path, O_RDONLY,
-                         VM_CHECKSUMS_FD_FIRST_LAYER + (int)i, failure);
+        error = vm_img_add_file(child, config->layers[i].path, O_RDONLY,
+                                VM_CHECKSUMS_FD_FIRST_LAYER + (int)i, failure);
     if (!error && config->table)
-        error = add_file(child, config->table, O_RDONLY, VM_CHECKSUMS_FD_TABLE, failure);
+        error = vm_img_add_file(child, config->table, O_RDONLY, VM_CHECKSUMS_FD_TABLE, failure);
     if (!error && reads_list(config))
-        error = add_file(child, config->list, O_RDONLY, VM_CHECKSUMS_FD_LIST, failure);
+        error = vm_img_add_file(child, config->list, O_RDONLY, VM_CHECKSUMS_FD_LIST, failure);
     if (!error && config->list && !reads_list(config))
         error = os_file_remove(config->list, failure);
     if (!error && config->list && !reads_list(config))
-        error = add_file(child, config->list, O_WRONLY | O_CREAT | O_EXCL, VM_CHECKSUMS_FD_LIST,
-                         failure);
+        error = vm_img_add_file(child, config->list, O_WRONLY | O_CREAT | O_EXCL,
+                                VM_CHECKSUMS_FD_LIST, failure);
+    if (!error && config->known)
+        error = vm_img_add_file(child, config->known, O_RDONLY, VM_CHECKSUMS_FD_KNOWN, failure);
     if (!error && config->increment)
         error = os_file_remove(config->increment, failure);
     if (!error && config->increment)
-        error = add_file(child, config->increment, O_RDWR | O_CREAT | O_EXCL,
-                         VM_CHECKSUMS_FD_INCREMENT, failure);
+        error = vm_img_add_file(child, config->increment, O_RDWR | O_CREAT | O_EXCL,
+                                VM_CHECKSUMS_FD_INCREMENT, failure);
     return error;
 }
 
@@ -108,6 +99,7 @@ static void fill_request(const struct vm_checksums_config *config,
         request->formats[i] = config->layers[i].format;
     request->has_table = config->table != NULL;
     request->has_list = config->list != NULL && !reads_list(config);
+    request->has_known = config->known != NULL;
     request->extract = config->extract;
     request->committed = config->committed;
     request->has_data = config->data_fd > 0;
@@ -135,6 +127,7 @@ enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct
     PPN_ASSERT(config->layer_count >= 1 && config->layer_count <= VM_IMG_LAYERS_MAX);
     PPN_ASSERT(config->block_bits >= VM_CHECKSUMS_BITS_MIN &&
                config->block_bits <= VM_CHECKSUMS_BITS_MAX);
+    PPN_ASSERT(!config->known || !config->increment);
     struct vm_checksums_request request = {0};
     struct os_child_config child = {.input = ppn_slice(&request, sizeof(request)),
                                     .stall = ppn_seconds(OS_STALL_WINDOW_S)};

@@ -7,14 +7,14 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "os/os_clock.h"
-#include "vm/host/vm_base_image.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/step.h"
+#include "lib/os/os_clock.h"
+#include "vm/host/damage/vm_base_image.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/space/vm_thin.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
 
@@ -68,6 +68,7 @@ struct vm_increments {
     struct vm_increment_round *consumers;
     struct job *jobs; /* up to VM_INCREMENT_ROUNDS_MAX for each VM */
     uint64_t turns;
+    struct vm_stream_pacer pacer;
 };
 
 static const struct ppn_failure gave_way = {.code = PPN_ERROR_CANCELLED,
@@ -78,17 +79,6 @@ static const struct ppn_failure removed = {.code = PPN_ERROR_NOT_FOUND,
 static void schedule_soon(struct vm_increments *increments)
 {
     os_defer(increments->host->loop, &increments->schedule);
-}
-
-/* Returns NULL if the VM is gone or in the trash. */
-static struct vm_instance *find_instance(const struct vm_host *host,
-                                         const struct ppn_request_id *id)
-{
-    struct vm_instance *instance = vm_instance_find(host, id);
-    if (!instance || instance->vm.record.removing ||
-        instance->vm.record.status.state == PPN_VM_TRASHED)
-        return NULL;
-    return instance;
 }
 
 /* Whether other work on the VM has priority over a round. `consumer` may be NULL. */
@@ -315,7 +305,7 @@ static void release(const struct job *job, struct vm_instance *instance)
 static bool tries_again(const struct job *job, enum ppn_error error)
 {
     const struct vm_instance *instance =
-        find_instance(job->increments->host, &job->session.scope.id);
+        vm_instance_find_live(job->increments->host, &job->session.scope.id);
     if (!instance || error == PPN_ERROR_CANCELLED ||
         other_work_has_priority(instance, job->consumer))
         return true;
@@ -331,7 +321,6 @@ static void on_exported(void *context)
 {
     struct job *job = context;
     struct vm_increment increment = job->session.increment;
-    increment.path[0] = 0;
     job->taken = true;
     if (job->consumer)
         answer(job->consumer, &increment, NULL);
@@ -365,7 +354,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     if (takes && (failure || !consumer))
         delete_files(increments->host, &session->scope.id, session->consumer);
     else if (taken)
-        (void)!os_file_remove(increment.path, NULL);
+        (void)!os_file_remove(session->scratch_path, NULL);
     if (taken && again) /* only the consumer can begin another round */
         (void)ppn_fail(&why, PPN_ERROR_BUSY, "%s", gave_way.text);
     if (instance && !takes && failure && !again && why.code != PPN_ERROR_CLOSED)
@@ -397,6 +386,7 @@ static void begin(struct vm_increments *increments, struct vm_instance *instance
     struct vm_session *session = &job->session;
     session->slot = consumer ? free_slot(consumer) : 0;
     session->beside_writer = has_writer(increments, &instance->vm.record.id);
+    session->pacer = &increments->pacer;
     session->on_exported = on_exported;
     session->on_cut = on_cut;
     job->next = increments->jobs;
@@ -425,7 +415,8 @@ static void watch_jobs(struct vm_increments *increments)
         promised += job->session.promised_bytes;
     for (struct job *job = increments->jobs; job; job = job->next) {
         struct vm_session *session = &job->session;
-        const struct vm_instance *instance = find_instance(increments->host, &session->scope.id);
+        const struct vm_instance *instance =
+            vm_instance_find_live(increments->host, &session->scope.id);
         session->others_bytes = promised - session->promised_bytes;
         if ((job->takes || session->off) &&
             (!instance || other_work_has_priority(instance, job->consumer)))
@@ -502,7 +493,8 @@ static struct vm_increment_round *next_consumer(const struct vm_increments *incr
     struct vm_increment_round *first = NULL;
     for (struct vm_increment_round *consumer = increments->consumers; consumer;
          consumer = consumer->next) {
-        const struct vm_instance *instance = find_instance(increments->host, &consumer->request.vm);
+        const struct vm_instance *instance =
+            vm_instance_find_live(increments->host, &consumer->request.vm);
         if (instance ? !waits(consumer) || free_slot(consumer) >= VM_INCREMENT_ROUNDS_MAX
                      : job_of(increments, &consumer->request.vm) != NULL)
             continue;
@@ -519,7 +511,8 @@ static struct vm_increment_round *next_consumer(const struct vm_increments *incr
 
 static void serve(struct vm_increment_round *consumer)
 {
-    struct vm_instance *instance = find_instance(consumer->increments->host, &consumer->request.vm);
+    struct vm_instance *instance =
+        vm_instance_find_live(consumer->increments->host, &consumer->request.vm);
     struct vm_increment same = {.outcome = VM_INCREMENT_UNCHANGED,
                                 .point = consumer->point,
                                 .taken = os_clock_boottime(),
@@ -550,7 +543,8 @@ static struct vm_increment_round *timed_out_consumer(const struct vm_increments 
          consumer = consumer->next) {
         if (!consumer->request.done || consumer->request.timeout.ns == 0)
             continue;
-        const struct vm_instance *instance = find_instance(increments->host, &consumer->request.vm);
+        const struct vm_instance *instance =
+            vm_instance_find_live(increments->host, &consumer->request.vm);
         const struct job *job = job_for(consumer);
         if (!instance || !other_work_has_priority(instance, consumer))
             consumer->free_at = now;
@@ -588,17 +582,17 @@ static void schedule(void *context)
 enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment_request *request,
                                  struct vm_increment_round **round, struct ppn_failure *failure)
 {
-    uint32_t least = request->on_event ? VM_STREAM_ALIGNMENT : VM_INCREMENT_BLOCK_MIN;
-    uint32_t most = request->on_event ? VM_STREAM_DATA_MAX : VM_INCREMENT_BLOCK_MAX;
+    uint32_t least = request->visit ? VM_INCREMENT_BLOCK_MIN : VM_STREAM_ALIGNMENT;
     uint32_t block = request->block_bytes ? request->block_bytes : least;
     const char *checksums_path =
         request->kind == VM_INCREMENT_DIFFERENCES ? request->checksums_path : "";
     PPN_ASSERT(host->increments && request->done && checksums_path);
+    PPN_ASSERT(request->visit || request->on_event);
     if (!vm_bitmap_consumer_valid(request->consumer) || strlen(checksums_path) > VM_PATH_MAX ||
-        block < least || block > most || (block & (block - 1)) != 0 ||
+        block < least || block > VM_STREAM_DATA_MAX || (block & (block - 1)) != 0 ||
         request->filled_bytes % block != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the request for an increment is not valid");
-    if (!find_instance(host, &request->vm))
+    if (!vm_instance_find_live(host, &request->vm))
         return ppn_fail(failure, removed.code, "%s", removed.text);
     struct vm_increment_round *consumer =
         get_consumer(host->increments, &request->vm, request->consumer);
@@ -675,9 +669,10 @@ void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm,
 
 void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
 {
-    struct vm_increment_round *consumer = find_instance(host, vm) && vm_bitmap_consumer_valid(name)
-                                              ? get_consumer(host->increments, vm, name)
-                                              : NULL;
+    struct vm_increment_round *consumer =
+        vm_instance_find_live(host, vm) && vm_bitmap_consumer_valid(name)
+            ? get_consumer(host->increments, vm, name)
+            : NULL;
     if (!consumer || consumer->gone || consumer->request.done)
         return;
     vm_increment_discard(host, vm, name);
@@ -693,10 +688,12 @@ static void close_increments(struct vm_host *host)
         struct vm_instance *instance = vm_instance_find(host, &increments->jobs->session.scope.id);
         if (instance)
             instance->tracking = false;
+        vm_session_abandon(&increments->jobs->session);
         free_job(increments, increments->jobs);
     }
     while (increments->consumers)
         free_consumer(increments, increments->consumers);
+    vm_stream_pacer_close(&increments->pacer);
     os_timer_stop(&increments->again);
     os_defer_cancel(host->loop, &increments->schedule);
     host->increments = NULL;
@@ -710,7 +707,7 @@ enum ppn_error vm_increments_open(struct vm_host *host, struct ppn_failure *fail
     struct vm_increments *increments = calloc(1, sizeof(*increments));
     if (!increments)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    increments->host = host;
+    increments->host = increments->pacer.host = host;
     os_closure_init(&increments->schedule, schedule, increments);
     os_timer_init(&increments->again, host->loop, schedule, increments);
     host->increments = increments;

@@ -6,10 +6,8 @@
  * disk and the pack (vm_pack.h) at one instant, with a random id.
  *
  * QEMU exports the point, and keeps the blocks that the guest overwrites in the meantime in a
- * scratch file (image fleecing). ppn-stream sends the export as a stream (vm_stream.h). For a
- * consumer on a node with 0.3.0, QEMU instead writes the increment into a local qcow2 file
- * (vm_increment_file.h). QEMU never writes to a consumer, so no consumer can slow the guest down.
- * One round:
+ * scratch file (image fleecing). ppn-stream sends the export as a stream (vm_stream.h). QEMU never
+ * writes to a consumer, so no consumer can slow the guest down. One round:
  *
  *   queued --> clean up --> has a bitmap for the consumer's point? --no--> UNKNOWN_POINT
  *     ^                       | yes, or none is needed                     (ask for DIFFERENCES)
@@ -27,7 +25,8 @@
  *   increment or its receipt may be lost at any moment.
  * - A consumer has at most one increment here. Its next request deletes it.
  * - The export ends before the job that saves the old blocks, so no stream mixes two points.
- * - A round stops when the disk space that its kind of work is allowed runs out (base/disk.h).
+ * - Only the new data of a slice rests for busy guests (vm_increment_pace.h).
+ * - A round stops when the disk space that its kind of work is allowed runs out (lib/model/disk.h).
  * - No round runs while a task keeps the VM from starting or updates it, or while the VM is moved
  *   or resized. Requests wait until their `timeout`.
  *
@@ -42,13 +41,12 @@
  *   a block is unreadable or corrupt        LOST with the cause DISK_DAMAGED, and a repair begins
  *   the disk fills up                       NO_SPACE; the file is deleted, and the bitmaps stay */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/disk.h"
-#include "base/error.h"
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
+#include "lib/model/disk.h"
 #include "vm/qemu/vm_image.h"
 
 struct vm_host;
@@ -64,9 +62,8 @@ enum {
     VM_INCREMENT_CONSUMERS_MAX = 16, /* per VM; adding another drops the bitmaps of the oldest */
     /* simultaneous rounds of a running VM; a VM that is off has one */
     VM_INCREMENT_ROUNDS_MAX = 3,
-    VM_INCREMENT_IDLE_S = 600,          /* a stream that nobody reads for this long is LOST */
-    VM_INCREMENT_BLOCK_MIN = 64 * 1024, /* the smallest unit that QEMU copies into a file */
-    VM_INCREMENT_BLOCK_MAX = 4096 * 1024
+    VM_INCREMENT_IDLE_S = 600,         /* a stream that nobody reads for this long is LOST */
+    VM_INCREMENT_BLOCK_MIN = 64 * 1024 /* the smallest unit that QEMU copies or a resync marks */
 };
 
 enum vm_increment_kind {
@@ -78,7 +75,7 @@ enum vm_increment_kind {
 
 enum vm_increment_outcome {
     VM_INCREMENT_TAKEN,
-    VM_INCREMENT_UNCHANGED,    /* the consumer's point is the current state; there is no file */
+    VM_INCREMENT_UNCHANGED,    /* the consumer's point is the current state; there is no stream */
     VM_INCREMENT_UNKNOWN_POINT /* only for CHANGES; the other fields are zero */
 };
 
@@ -90,11 +87,9 @@ struct vm_increment {
     struct ppn_wall taken_wall;
     uint64_t disk_bytes; /* the virtual size, which may have grown */
     bool frozen;         /* the guest's file systems were frozen, or it was off */
-    /* The files are not synced. They stay until the consumer's next request or
-     * vm_increment_discard, or until the VM's folder leaves this machine. */
-    char path[VM_PATH_MAX + 1]; /* "" for a stream. It may hold no range at all */
-    uint64_t file_bytes;
-    /* The pack (vm_pack.h) without console log and snapshots, or "" if it has not changed. */
+    /* The pack (vm_pack.h) without console log and snapshots, or "" if it has not changed. It is
+     * not synced. It stays until the consumer's next request or vm_increment_discard, or until the
+     * VM's folder leaves this machine. */
     char pack_path[VM_PATH_MAX + 1];
 };
 
@@ -119,8 +114,7 @@ struct vm_increment_request {
     struct ppn_request_id vm;
     const char *consumer; /* the string is copied */
     /* An increment consists of whole blocks of this size, including data from the base image. It is
-     * a power of two; 0 means the smallest. A stream allows VM_STREAM_ALIGNMENT to
-     * VM_STREAM_DATA_MAX. */
+     * a power of two from VM_STREAM_ALIGNMENT to VM_STREAM_DATA_MAX; 0 means the smallest. */
     uint32_t block_bytes;
     enum vm_increment_kind kind;
     struct ppn_request_id point;
@@ -136,7 +130,7 @@ struct vm_increment_request {
     /* Unless NULL, the round takes no increment, and runs these steps (vm_increment_session.h). */
     void (*const *visit)(struct vm_script *script);
 
-    /* The rest is for a stream. Without `on_event` the increment is a file. */
+    /* A visit needs none of the rest. */
     vm_increment_event_fn *on_event;
     /* With CHANGES or DIFFERENCES, a nonzero value means that the consumer has received slices up
      * to this offset, and has nothing above it. It gets the rest as with OVERLAY, or as with FLAT
@@ -176,7 +170,7 @@ void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm,
 /* Call it once, after vm_moves_open and before the loop runs. vm_host_close undoes it. */
 enum ppn_error vm_increments_open(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
 
-/* Returns the kind of work (base/disk.h) that applies to a round for the VM's replica, and to the
+/* Returns the kind of work (lib/model/disk.h) that applies to a round for the VM's replica, and to the
  * checksum table that the round needs. */
 enum ppn_work vm_increment_replica_work(const struct vm_host *host, const struct ppn_request_id *vm,
                                         bool resync);

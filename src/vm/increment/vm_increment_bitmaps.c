@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/base/number.h"
+#include "lib/base/text.h"
 #include "vm/json/vm_json.h"
 
 #define OURS "ppn/"
@@ -53,7 +53,7 @@ static const char *name_of(const json_t *bitmap)
 
 static bool is_broken(const json_t *bitmap)
 {
-    return json_is_true(json_object_get(bitmap, "inconsistent"));
+    return ppn_json_flag(bitmap, "inconsistent");
 }
 
 bool vm_bitmap_has_consumer(const json_t *node, const char *consumer)
@@ -80,23 +80,18 @@ uint64_t vm_bitmap_bytes(const json_t *bitmap)
                : UINT64_MAX;
 }
 
-static uint64_t size_of(const json_t *object, const char *key)
-{
-    json_int_t value = json_integer_value(json_object_get(object, key));
-    return value > 0 ? (uint64_t)value : 0;
-}
-
 /* Only clusters with a dirty bit are stored. The bitmap's table and the directory take one each. */
 uint64_t vm_bitmap_stored_bytes(const json_t *node, const json_t *bitmap)
 {
     const json_t *image = json_object_get(node, "image");
-    uint64_t cluster = size_of(image, "cluster-size"), block = size_of(bitmap, "granularity");
-    if (!json_is_true(json_object_get(bitmap, "persistent")) || is_broken(bitmap))
+    uint64_t cluster = ppn_json_count(image, "cluster-size"),
+             block = ppn_json_count(bitmap, "granularity");
+    if (!ppn_json_flag(bitmap, "persistent") || is_broken(bitmap))
         return 0;
     if (cluster == 0 || cluster > UINT32_MAX || block == 0)
         return UINT64_MAX;
 
-    uint64_t clusters = (size_of(image, "virtual-size") / block / 8 / cluster) + 1;
+    uint64_t clusters = (ppn_json_count(image, "virtual-size") / block / 8 / cluster) + 1;
     return (ppn_min(clusters, vm_bitmap_bytes(bitmap) / block) + 2) * cluster;
 }
 
@@ -109,7 +104,7 @@ const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key
     for (size_t i = 0; i < json_array_size(bitmaps_of(node)); i++) {
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
         if (ppn_text_after(name_of(bitmap), start) && strlen(name_of(bitmap)) < VM_BITMAP_NAME &&
-            !is_broken(bitmap) && json_is_true(json_object_get(bitmap, "recording")) &&
+            !is_broken(bitmap) && ppn_json_flag(bitmap, "recording") &&
             json_integer_value(json_object_get(bitmap, "granularity")) >= key->block_bytes)
             return bitmap;
     }
@@ -133,8 +128,7 @@ const char *vm_bitmap_stale_except(const json_t *node, const struct vm_bitmap_ke
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
         const char *name = name_of(bitmap), *consumer = ppn_text_after(name, epoch);
         const char *point = consumer ? strchr(consumer, '/') : NULL;
-        if (!name || bitmap == wanted || bitmap == kept ||
-            json_is_true(json_object_get(bitmap, "busy")) ||
+        if (!name || bitmap == wanted || bitmap == kept || ppn_json_flag(bitmap, "busy") ||
             (ppn_text_after(name, VM_BITMAP_RESYNC) && !is_broken(bitmap)) ||
             (!ppn_text_after(name, OURS) && !is_broken(bitmap)))
             continue;

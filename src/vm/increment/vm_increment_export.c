@@ -8,14 +8,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/retry.h"
-#include "os/os_file.h"
-#include "os/os_stream.h"
-#include "vm/host/vm_damage.h"
-#include "vm/host/vm_shared.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/retry.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_stream.h"
+#include "vm/host/damage/vm_damage.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_control.h"
 #include "vm/json/vm_json.h"
@@ -66,18 +66,34 @@ static void describe(struct vm_script *script)
     ppn_request_id_text(&session->increment.point, source->name);
     if (!session->source[0])
         return;
+    /* A slice needs to know what is in the base image, which snapshot-access does not show. */
+    source->trims = !session->off && request->filled_bytes == 0;
     (void)ppn_text_copy(source->bitmap, sizeof(source->bitmap), VM_INCREMENT_CHANGES_BITMAP);
     source->filled_bytes = request->filled_bytes > 0 ? request->filled_bytes : UINT64_MAX;
 }
 
+static json_t *bitmap_on_target(const struct vm_session *session, const char *name)
+{
+    return json_pack("{s:s, s:s}", "node", session->names.target, "name", name);
+}
+
+static json_t *exported_bitmaps(const struct vm_session *session)
+{
+    const char *changes = session->stream_source.bitmap;
+    return json_pack("[o*, o*]", changes[0] ? bitmap_on_target(session, changes) : NULL,
+                     session->table.access.present ? bitmap_on_target(session, SCRUB_BITMAP_TABLE)
+                                                   : NULL);
+}
+
+/* An export must be writable to accept trims. A snapshot-access node refuses all writes. */
 static json_t *export_options(const struct vm_session *session)
 {
     const struct vm_stream_source *source = &session->stream_source;
-    const char *changes = source->bitmap[0] ? source->bitmap : NULL;
-    const char *table = session->table.access.present ? SCRUB_BITMAP_TABLE : NULL;
-    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o*}", "type", "nbd", "id", session->names.target,
-                     "node-name", session->names.target, "name", source->name, "allocation-depth",
-                     true, "bitmaps", json_pack("[s*, s*]", changes, table));
+    const struct vm_session_names *names = &session->names;
+    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:o}", "type", "nbd", "id", names->target,
+                     "node-name", source->trims ? names->marks : names->target, "name",
+                     source->name, "writable", source->trims, "allocation-depth", true, "bitmaps",
+                     exported_bitmaps(session));
 }
 
 static void try_export(struct vm_script *script)
@@ -141,6 +157,15 @@ void vm_session_open_export(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
+static void open_access(struct vm_script *script)
+{
+    const struct vm_session *session = script->owner;
+    if (session->stream_source.trims)
+        vm_block_add(script, json_pack("{s:s, s:s, s:s, s:s}", "driver", "snapshot-access",
+                                       "node-name", session->names.marks, "file",
+                                       session->names.filter, "discard", "unmap"));
+}
+
 static void stop_serving(struct vm_script *script)
 {
     vm_session_stop_sending(script->owner);
@@ -157,7 +182,8 @@ static void serve(struct vm_script *script)
 
 void vm_session_export(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {describe, vm_session_open_export, serve, NULL};
+    static vm_script_step *const steps[] = {describe, open_access, vm_session_open_export, serve,
+                                            NULL};
     vm_script_call(script, steps);
 }
 
@@ -193,12 +219,16 @@ void vm_session_unexport(struct vm_script *script)
  * If an NBD handshake ends during a drain, QEMU 10 stays in that drain until the client
  * disconnects, and its monitor and guest hang. Other rounds drain the disk, and so does a guest
  * that resets it. So ppn-stream begins to send only once the monitor has answered after its
- * handshakes. If the monitor does not answer, ppn-stream is restarted. */
+ * handshakes. If the monitor does not answer, ppn-stream is restarted.
+ *
+ * Some releases of QEMU abort if two reads of a snapshot-access node overlap. So if ppn-stream
+ * replaces one that may have been reading, that command is an empty transaction, which drains. */
 
-static void end_handshake(struct vm_session *session)
+static void close_control(struct vm_session *session)
 {
     if (session->control_fd > 0)
         os_io_stop(&session->control);
+    os_timer_stop(&session->rest);
     vm_qmp_cancel(&session->ping);
     close_fd(&session->control_fd);
     close_fd(&session->reader_fd);
@@ -208,7 +238,7 @@ void vm_session_stop_sending(struct vm_session *session)
 {
     session->exported = false;
     vm_stream_cancel(&session->sender);
-    end_handshake(session);
+    close_control(session);
     close_fd(&session->server_fd);
 }
 
@@ -236,7 +266,7 @@ static void on_sent(void *context, const struct vm_stream_result *result,
         vm_session_discard_table(session);
     if (failure && failure->code == PPN_ERROR_CORRUPT)
         failure = report_damage(session, result, &damage);
-    end_handshake(session);
+    close_control(session);
     session->idle_since = os_now(session->script.loop);
     if (failure && failure->code == PPN_ERROR_CLOSED) {
         session->on_cut(session->script.plan.context);
@@ -248,15 +278,74 @@ static void on_sent(void *context, const struct vm_stream_result *result,
     vm_script_resume(&session->script, failure);
 }
 
-static void on_ping(void *context, json_t *result, const struct ppn_failure *failure)
+/* If ppn-stream has died, on_sent follows. */
+static void let_continue(const struct vm_session *session)
+{
+    (void)send(session->control_fd, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+/* Returns false if ppn-stream has ended. */
+static bool read_control(struct vm_session *session)
+{
+    uint8_t byte;
+    os_io_stop(&session->control);
+    return read(session->control_fd, &byte, 1) == 1;
+}
+
+/* A disk that is sent in one piece replaces a complete replica, which ages until it has arrived. A
+ * move waits for its round. */
+static bool may_rest(const struct vm_session *session)
+{
+    const struct vm_instance *instance = vm_instance_find(session->scope.host, &session->scope.id);
+    return session->request.slice.ns > 0 && instance && !instance->catching_up;
+}
+
+static void begin_burst(void *context)
+{
+    struct vm_session *session = context;
+    session->burst_began = os_now(session->script.loop);
+    os_io_want(&session->control, OS_READABLE);
+    let_continue(session);
+}
+
+static void on_burst_wanted(void *context, unsigned)
+{
+    struct vm_session *session = context;
+    if (!read_control(session))
+        return;
+
+    struct ppn_duration rest =
+        may_rest(session) ? vm_stream_pacer_rest(session->pacer, session->burst_began) : ppn_ms(0);
+    if (rest.ns == 0) {
+        begin_burst(session);
+        return;
+    }
+
+    if (!session->has_rested)
+        ppn_log(PPN_LOG_INFO, "stream-resting", "consumer=%s", session->consumer);
+    session->has_rested = true;
+    os_timer_after(&session->rest, rest);
+}
+
+static void begin_stream(struct vm_session *session)
+{
+    close_fd(&session->reader_fd);
+    session->reconnects = 0;
+    session->burst_began = PPN_NEVER;
+    os_timer_init(&session->rest, session->script.loop, begin_burst, session);
+    os_io_init(&session->control, session->script.loop, session->control_fd, on_burst_wanted,
+               session);
+    os_io_want(&session->control, OS_READABLE);
+    let_continue(session);
+}
+
+static void on_ping(void *context, json_t *, const struct ppn_failure *failure)
 {
     struct vm_session *session = context;
     struct ppn_failure cause;
-    (void)result;
     if (!failure || failure->code != PPN_ERROR_TIMEOUT) {
-        (void)!write(session->control_fd, "", 1); /* on_sent is called if ppn-stream has died */
-        session->reconnects = 0;
-        end_handshake(session);
+        session->must_drain = false;
+        begin_stream(session);
         return;
     }
     ppn_log(PPN_LOG_INFO, "nbd-reconnect", "consumer=%s", session->consumer);
@@ -265,20 +354,19 @@ static void on_ping(void *context, json_t *result, const struct ppn_failure *fai
         on_sent(session, &(struct vm_stream_result){0}, &cause);
 }
 
-static void on_handshake(void *context, unsigned ready)
+static void on_handshake(void *context, unsigned)
 {
     struct vm_session *session = context;
     struct vm_qmp_command ping = {
-        .name = "query-version",
+        .name = session->must_drain ? "transaction" : "query-version",
         .timeout = ppn_doubled(ppn_ms(PING_MS), session->reconnects, ppn_seconds(PING_MAX_S)),
         .done = on_ping,
         .context = session};
-    uint8_t byte;
-    (void)ready;
-    os_io_stop(&session->control);
-    if (read(session->control_fd, &byte, 1) == 1)
-        vm_qmp_execute(&session->ping, session->script.loop, vm_script_qmp(&session->script),
-                       &ping);
+    if (!read_control(session))
+        return;
+
+    ping.arguments = session->must_drain ? json_pack("{s:[]}", "actions") : NULL;
+    vm_qmp_execute(&session->ping, session->script.loop, vm_script_qmp(&session->script), &ping);
 }
 
 static int connect_to_server(int folder)
@@ -302,8 +390,9 @@ int vm_session_dial_export(const struct vm_script *script)
 enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_failure *failure)
 {
     int reader = fcntl(fd, F_DUPFD_CLOEXEC, 1), control[2];
+    session->must_drain |= session->sender.helper && session->reader_fd <= 0;
     vm_stream_cancel(&session->sender);
-    end_handshake(session);
+    close_control(session);
     if (reader < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) != 0) {
         close_fd(&reader);
         return ppn_fail(failure, PPN_ERROR_IO, "cannot create a socket: %s", strerror(errno));
@@ -323,7 +412,7 @@ enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_fa
             : vm_stream_send(&session->sender, session->script.loop, &session->stream_source, fds,
                              control[1], reader, failure);
     if (error)
-        end_handshake(session);
+        close_control(session);
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         os_close(&fds[i]);
     return error;

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* Connects a session to a QEMU, and removes the jobs, nodes and bitmaps that rounds leave there. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "os/os_file.h"
-#include "vm/host/vm_resources.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/os/os_file.h"
+#include "vm/host/state/vm_resources.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/json/vm_json.h"
@@ -18,12 +16,14 @@
 
 enum { QUIT_S = 30 }; /* time for QEMU to store the bitmaps, which a kill would lose */
 
-/* The first slot uses the same names as 0.3.0, so that anything which 0.3.0 left behind is cleaned
- * up. */
+/* The first slot has no number. The names must not change, because a QEMU outlives an upgrade and
+ * its leftovers are found by name. It also outlives a return to the previous release, so a round
+ * may leave only what that release's remove_one deletes, in the same order. */
 struct vm_session_names vm_session_names(uint32_t slot)
 {
     struct vm_session_names names;
     (void)snprintf(names.target, sizeof(names.target), "increment%.0u", slot % 10);
+    (void)snprintf(names.filter, sizeof(names.filter), "fleecing%.0u", slot % 10);
     (void)snprintf(names.marks, sizeof(names.marks), "marks%.0u", slot % 10);
     (void)snprintf(names.resync, sizeof(names.resync), VM_BITMAP_RESYNC "%.0u", slot % 10);
     return names;
@@ -78,7 +78,7 @@ static enum ppn_error open_monitor(struct vm_script *script, struct ppn_failure 
     int directory = open(script->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (directory < 0)
         return os_fail(failure, "%s", script->directory);
-    vm_socket_path(directory, "qmp.sock", path);
+    vm_socket_path(directory, VM_MONITOR_SOCKET, path);
     enum ppn_error error =
         vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, failure);
     close(directory);

@@ -15,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "vm/host/vm_damage.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_resources.h"
+#include "lib/base/log.h"
+#include "vm/host/damage/vm_damage.h"
+#include "vm/host/state/vm_folder.h"
+#include "vm/host/state/vm_resources.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_session.h"
 
@@ -45,7 +45,7 @@ static void sync_file(struct vm_script *script)
 }
 
 /* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */
-static void flush(struct vm_script *script)
+void vm_session_flush(struct vm_script *script)
 {
     vm_block_io(script, VM_INCREMENT_NODE, "flush");
 }
@@ -66,11 +66,10 @@ static enum ppn_error read_bits(const char *table, uint32_t *bits, struct ppn_fa
     return PPN_OK;
 }
 
-static void on_checksums(void *context, const struct vm_checksums_result *result,
+static void on_checksums(void *context, const struct vm_checksums_result *,
                          const struct ppn_failure *failure)
 {
     struct vm_session *session = context;
-    (void)result;
     session->checksums = NULL;
     if (failure)
         vm_session_fail(session, failure);
@@ -210,6 +209,12 @@ static void merge_marks(struct vm_script *script)
                               marks_of(script), marks_of(script));
 }
 
+/* The round needs the name again, for its snapshot-access node. */
+static void close_marks(struct vm_script *script)
+{
+    vm_block_delete(script, marks_of(script));
+}
+
 /* ---- the source table ---- */
 
 /* The replica's rounds and all repairs wait for the table's writer. So a backup fills the table
@@ -248,7 +253,7 @@ void vm_session_compare(struct vm_script *script)
                                             record,
                                             include_written,
                                             sync_file,
-                                            flush,
+                                            vm_session_flush,
                                             run_checksums,
                                             release_table,
                                             load_list,
@@ -256,6 +261,7 @@ void vm_session_compare(struct vm_script *script)
                                             mark_next,
                                             vm_block_query_nodes,
                                             merge_marks,
+                                            close_marks,
                                             NULL};
     vm_script_call(script, steps);
 }

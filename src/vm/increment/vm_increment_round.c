@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* The steps of one round. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -12,37 +11,33 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/name.h"
-#include "base/number.h"
-#include "base/space.h"
-#include "os/os_clock.h"
-#include "os/os_delete.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
+#include "lib/model/space.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_delete.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/guest/vm_agent.h"
-#include "vm/host/vm_check.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_io_limits.h"
-#include "vm/host/vm_shared.h"
-#include "vm/host/vm_thin.h"
+#include "vm/host/damage/vm_check.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/running/vm_io_limits.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_file.h"
+#include "vm/host/state/vm_folder.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_control.h"
 #include "vm/qemu/vm_firmware_file.h"
+#include "vm/qemu/vm_qmp_linger.h"
 
 /* QEMU's default of 64 would use 64 MiB of the VM's memory limit, and starve the guest's I/O. */
 enum { JOB_WORKERS = 4 };
 enum { SCRATCH_START_BYTES = 4 * 1024 * 1024 }; /* the free space that a stream needs to begin */
-
-static bool streams(const struct vm_session *session)
-{
-    return session->request.on_event != NULL;
-}
 
 void vm_session_pack_fingerprint(const struct vm_instance *instance,
                                  char mark[static VM_INCREMENT_PACK_FINGERPRINT])
@@ -118,21 +113,6 @@ static void flush_inner_image(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-/* Estimates the increment's data. vm_session_watch stops a round that fills the disk anyway. */
-static uint64_t expected_bytes(const struct vm_script *script, const json_t *bitmap)
-{
-    const struct vm_session *session = script->owner;
-    const struct vm_instance *instance = vm_instance_of(script);
-    uint64_t bytes = vm_bitmap_bytes(bitmap);
-    if (!bitmap) {
-        bytes = vm_layer_used_bytes(script->directory, 0);
-        bytes -= bytes < instance->snapshot_bytes ? bytes : instance->snapshot_bytes;
-        if (session->request.kind == VM_INCREMENT_FLAT)
-            bytes += instance->vm.record.config.demand.image_bytes;
-    }
-    return bytes < session->increment.disk_bytes ? bytes : session->increment.disk_bytes;
-}
-
 static void decide(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -157,7 +137,7 @@ static void decide(struct vm_script *script)
     vm_session_pack_fingerprint(vm_instance_of(script), session->pack_fingerprint);
     (void)snprintf(session->contents, sizeof(session->contents), "%s-%" PRIu64,
                    session->pack_fingerprint, increment->disk_bytes);
-    session->data_bytes = expected_bytes(script, bitmap);
+    session->data_bytes = vm_bitmap_bytes(bitmap);
     increment->frozen = session->off;
     const char *slash = strrchr(session->source, '/');
     bool same = slash && strcmp(slash + 1, session->contents) == 0;
@@ -167,7 +147,7 @@ static void decide(struct vm_script *script)
         increment->point = session->request.point;
         vm_script_return(script);
     } else if (!vm_session_path(script->directory, session->consumer, VM_INCREMENT_DISK,
-                                increment->path)) {
+                                session->scratch_path)) {
         vm_script_fail(script, PPN_ERROR_TOO_BIG, "the path of the state directory is too long");
     } else if (!same) {
         (void)vm_session_path(script->directory, session->consumer, VM_INCREMENT_PACK,
@@ -210,23 +190,17 @@ static uint64_t lacking_bytes(const struct vm_session *session, uint64_t bytes)
 static void claim_space(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
-    uint64_t bytes = streams(session) ? SCRATCH_START_BYTES
-                                      : vm_increment_bytes_max(session->increment.disk_bytes,
-                                                               session->data_bytes);
-    uint64_t lacking = lacking_bytes(session, bytes + session->others_bytes);
+    uint64_t lacking = lacking_bytes(session, SCRATCH_START_BYTES + session->others_bytes);
     if (lacking == 0)
-        session->promised_bytes = bytes;
+        session->promised_bytes = SCRATCH_START_BYTES;
     else if (lacking <= os_delete_pending_bytes())
         vm_script_wait(script, "deleted files are still using disk space on the VM's machine");
     else
         vm_script_fail_with(
-            script,
-            PPN_ADVISED(PPN_ERROR_NO_SPACE, ppn_space_advice(NULL),
-                        "the VM's node needs %" PRIu64 " MiB more free disk space to send %s",
-                        (lacking >> 20) + 1,
-                        streams(session)
-                            ? "its changes; free up space there, or move a VM away"
-                            : "to a machine with PPN 0.3.0; upgrade that one, or free up space"));
+            script, PPN_ADVISED(PPN_ERROR_NO_SPACE, ppn_space_advice(NULL),
+                                "the VM's node needs %" PRIu64 " MiB more free disk space to send "
+                                "its changes; free up space there, or move a VM away",
+                                (lacking >> 20) + 1));
 }
 
 /* A round that a move waits for must not give way, so the guest is paused before the scratch file
@@ -238,12 +212,12 @@ static void hold_guest_if_full(struct vm_session *session)
     struct vm_instance *instance = vm_instance_find(session->scope.host, &session->scope.id);
     struct stat file;
     if (!instance || instance->thin.held || session->off || !session->exported ||
-        work_of(session) != PPN_WORK_EVACUATION || stat(session->increment.path, &file) != 0)
+        work_of(session) != PPN_WORK_EVACUATION || stat(session->scratch_path, &file) != 0)
         return;
 
     struct ppn_disk_figures disk = os_space_at(session->script.directory);
     uint64_t copied =
-        ppn_minus((uint64_t)file.st_size, vm_increment_bytes_max(session->increment.disk_bytes, 0));
+        ppn_minus((uint64_t)file.st_size, vm_increment_empty_bytes(session->increment.disk_bytes));
     if (ppn_disk_allowance(PPN_WORK_GUEST, disk) == 0 &&
         copied > ppn_max(ppn_disk_allowance(PPN_WORK_CLEANUP, disk), IDLE_BYTES))
         vm_thin_hold(instance, &session->script);
@@ -309,7 +283,7 @@ static enum ppn_error create_target(struct vm_work *work)
         return work->failure.code;
 
     int fd = open(work->other, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    bool created = fd >= 0 && vm_increment_create(fd, work->bytes, work->number);
+    bool created = fd >= 0 && vm_increment_create(fd, work->bytes);
     os_close(&fd);
     if (!created)
         return os_fail(&work->failure, "%s", work->other);
@@ -321,50 +295,22 @@ static enum ppn_error create_target(struct vm_work *work)
 static void make_target(struct vm_script *script)
 {
     const struct vm_session *session = script->owner;
-    uint64_t disk_bytes = session->increment.disk_bytes;
-    struct vm_work work = {.run = create_target,
-                           .bytes = disk_bytes,
-                           .number =
-                               session->source[0] && !streams(session)
-                                   ? vm_increment_cluster_bytes(disk_bytes, session->data_bytes)
-                                   : VM_INCREMENT_BLOCK_MIN /* the file may become a VM's disk */};
-    memcpy(work.other, session->increment.path, sizeof(work.other));
+    struct vm_work work = {.run = create_target, .bytes = session->increment.disk_bytes};
+    memcpy(work.other, session->scratch_path, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
-/* An increment is never used after a crash, so it is never synced, and a small one may never even
- * reach the disk. */
-static json_t *target_options(const struct vm_script *script, bool read_only)
+/* The scratch file is never used after a crash, so it is never synced, and a small one may never
+ * even reach the disk. */
+static void open_target(struct vm_script *script)
 {
     const struct vm_session *session = script->owner;
     char name[VM_INCREMENT_FILE];
     vm_session_file(session->consumer, VM_INCREMENT_DISK, name);
-    return json_pack("{s:s, s:s, s:s?, s:b, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2", "node-name",
-                     session->names.target, "backing", streams(session) ? VM_INCREMENT_NODE : NULL,
-                     "read-only", read_only, "cache", "no-flush", true, "file", "driver", "file",
-                     "filename", name);
-}
-
-static void open_target(struct vm_script *script)
-{
-    vm_block_add(script, target_options(script, false));
-}
-
-/* Reopening as read-only writes the qcow2 tables. Closing the node would write them too, but does
- * not report errors. */
-static void flush_target(struct vm_script *script)
-{
-    vm_block_reopen(script, target_options(script, true));
-}
-
-static void take_target_back(struct vm_script *script)
-{
-    struct vm_increment *increment = &vm_session_of(script)->increment;
-    struct stat about;
-    if (chown(increment->path, geteuid(), getegid()) != 0 || stat(increment->path, &about) != 0)
-        vm_script_fail(script, PPN_ERROR_IO, "%s: %s", increment->path, strerror(errno));
-    else
-        increment->file_bytes = (uint64_t)about.st_size;
+    vm_block_add(script, json_pack("{s:s, s:s, s:s, s:b, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2",
+                                   "node-name", session->names.target, "backing", VM_INCREMENT_NODE,
+                                   "read-only", false, "cache", "no-flush", true, "file", "driver",
+                                   "file", "filename", name));
 }
 
 /* ---- the guest's file systems ---- */
@@ -422,12 +368,6 @@ static void thaw(struct vm_script *script)
     vm_freeze_end(&session->freeze, on_thawed);
 }
 
-static void open_table(struct vm_script *script)
-{
-    if (streams(script->owner))
-        vm_session_open_table(script);
-}
-
 static void start_job(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -439,36 +379,24 @@ static void start_job(struct vm_script *script)
     key.point = &session->increment.point;
     vm_bitmap_name(&key, session->contents, name);
     const char *source = session->source[0] ? session->source : NULL;
-    /* A stream's job must copy only the blocks that the guest overwrites, and QEMU offers no such
-     * job with a bitmap. A throttled job is not an alternative: it can miss a request to pause, and
-     * QEMU and its guest then hang. */
-    const char *selection = streams(session) ? NULL : source;
-    const char *all = streams(session)                             ? "none"
-                      : session->request.kind == VM_INCREMENT_FLAT ? "full"
-                                                                   : "top";
     uint32_t granularity =
         vm_bitmap_granularity(session->increment.disk_bytes, session->request.block_bytes);
-    json_t *actions =
-        streams(session) ? vm_session_table_actions(script, session->table.access.writes) : NULL;
-    vm_block_backup(script,
-                    &(struct vm_block_backup){.job = session->names.target,
-                                              .device = VM_INCREMENT_NODE,
-                                              .target = session->names.target,
-                                              .sync = selection ? "bitmap" : all,
-                                              .bitmap = selection,
-                                              .bitmap_mode = selection ? "never" : NULL,
-                                              .workers = JOB_WORKERS,
-                                              .below_device = !session->off,
-                                              .next_bitmap = name,
-                                              .granularity = granularity,
-                                              .copied_bitmap = streams(session) ? source : NULL,
-                                              .copy = VM_INCREMENT_CHANGES_BITMAP,
-                                              .actions = actions});
-}
-
-static void await_job(struct vm_script *script)
-{
-    vm_script_job(script, vm_session_of(script)->names.target, VM_QMP_JOB_CONCLUDED, NULL);
+    json_t *actions = vm_session_table_actions(script, session->table.access.writes);
+    /* The job must copy only the blocks that the guest overwrites, and QEMU offers no such job with
+     * a bitmap, so ppn-stream later releases the blocks that it does not need. A throttled job is
+     * not an alternative: it can miss a request to pause, and QEMU and its guest then hang. */
+    vm_block_backup(script, &(struct vm_block_backup){.job = session->names.target,
+                                                      .device = VM_INCREMENT_NODE,
+                                                      .target = session->names.target,
+                                                      .sync = "none",
+                                                      .filter = session->names.filter,
+                                                      .workers = JOB_WORKERS,
+                                                      .below_device = !session->off,
+                                                      .next_bitmap = name,
+                                                      .granularity = granularity,
+                                                      .copied_bitmap = source,
+                                                      .copy = VM_INCREMENT_CHANGES_BITMAP,
+                                                      .actions = actions});
 }
 
 /* From here on the consumer may end up at either point, so the cleanup must keep both bitmaps. */
@@ -482,26 +410,17 @@ static void begin_closing(struct vm_script *script)
     vm_session_of(script)->closing = true;
 }
 
-static void deliver(struct vm_script *script)
-{
-    static vm_script_step *const stream[] = {keep_points,      vm_session_export,
-                                             begin_closing,    vm_session_commit_round,
-                                             vm_session_clean, NULL};
-    static vm_script_step *const file[] = {await_job,    keep_points,      begin_closing,
-                                           flush_target, vm_session_clean, take_target_back,
-                                           NULL};
-    vm_script_call(script, streams(script->owner) ? stream : file);
-}
-
 static void take(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {read_size,         find_differences,
                                             flush_inner_image, decide,
-                                            claim_space,       open_table,
+                                            claim_space,       vm_session_open_table,
                                             make_pack,         make_target,
                                             open_target,       freeze,
                                             start_job,         thaw,
-                                            deliver,           NULL};
+                                            keep_points,       vm_session_export,
+                                            begin_closing,     vm_session_commit_round,
+                                            vm_session_clean,  NULL};
     vm_script_call(script, steps);
 }
 
@@ -591,20 +510,26 @@ void vm_session_stop(struct vm_session *session, const struct ppn_failure *why)
         vm_session_fail(session, why);
 }
 
+/* The round may be at any step, even in its cleanup, so QEMU may refuse either command. */
+void vm_session_abandon(struct vm_session *session)
+{
+    struct vm_qmp *qmp = vm_script_qmp(&session->script);
+    if (session->off || session->request.visit || !session->scratch_path[0] || !qmp)
+        return;
+
+    vm_session_stop_sending(session);
+    vm_script_send(&session->script, "block-export-del",
+                   json_pack("{s:s, s:s}", "id", session->names.target, "mode", "hard"));
+    vm_script_send(&session->script, "job-cancel", json_pack("{s:s}", "id", session->names.target));
+    if (!vm_qmp_linger(qmp))
+        ppn_log(PPN_LOG_WARN, "round-left", "consumer=%s", session->consumer);
+}
+
 void vm_session_close(struct vm_session *session)
 {
     vm_checksums_cancel(session->checksums);
     vm_freeze_forget(&session->freeze);
-    /* End the export now. Otherwise the scratch file would grow until the next ppn-node cleans
-     * up. */
-    bool exported = session->exported;
     vm_session_stop_sending(session);
-    if (exported && !session->off && vm_script_qmp(&session->script)) {
-        vm_script_send(&session->script, "block-export-del",
-                       json_pack("{s:s, s:s}", "id", session->names.target, "mode", "hard"));
-        vm_script_send(&session->script, "job-cancel",
-                       json_pack("{s:s}", "id", session->names.target));
-    }
     vm_script_close(&session->script);
     vm_session_close_table(session);
     vm_qmp_close(session->script.qmp);

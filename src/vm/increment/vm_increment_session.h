@@ -6,8 +6,9 @@
 
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
-#include "vm/host/vm_scope.h"
+#include "vm/host/state/vm_scope.h"
 #include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/increment/vm_increment_pace.h"
 #include "vm/job/vm_block.h"
 #include "vm/stream/vm_stream_job.h"
 
@@ -16,9 +17,10 @@
 #define VM_INCREMENT_CHANGES_BITMAP "changes"
 
 /* The names of one session's objects in QEMU. The backup job and the export are named like the
- * job's target node. Each of a VM's VM_INCREMENT_ROUNDS_MAX slots has its own names. */
+ * job's target node. `marks` is a node that stores nothing: first the one that collects a resync's
+ * marks, and then the snapshot-access node on the job's filter. Each of a VM's VM_INCREMENT_ROUNDS_MAX slots has its own names. */
 struct vm_session_names {
-    char target[16], marks[16], resync[16];
+    char target[16], filter[16], marks[16], resync[16];
 };
 struct vm_session_names vm_session_names(uint32_t slot);
 
@@ -53,18 +55,20 @@ struct vm_session {
     char checksums_path[VM_PATH_MAX + 1];
     uint32_t slot;
     bool beside_writer; /* another session was writing the source table when this one began */
+    struct vm_stream_pacer *pacer;
     /* Callbacks for a stream. They get the context of vm_session_begin. */
     void (*on_exported)(void *context);
     void (*on_cut)(void *context);
 
     struct vm_session_names names;
     struct vm_increment increment;
+    char scratch_path[VM_PATH_MAX + 1];
     char pack_fingerprint[VM_INCREMENT_PACK_FINGERPRINT];
-    char source[VM_BITMAP_NAME]; /* the bitmap that selects what the job copies, or "" */
+    char source[VM_BITMAP_NAME]; /* the bitmap that selects what is sent, or "" */
     char contents[VM_BITMAP_CONTENTS];
-    uint64_t data_bytes;     /* how much the job is expected to copy */
+    uint64_t data_bytes;     /* how much that bitmap marks */
     uint64_t base_bytes;     /* the virtual size of the base image */
-    uint64_t promised_bytes; /* disk space reserved for the file; 0 if there is no file */
+    uint64_t promised_bytes; /* disk space reserved for the scratch file, or 0 */
     uint64_t others_bytes;   /* disk space reserved by other sessions */
     uint32_t removals;
     bool off;          /* the VM is off */
@@ -84,11 +88,15 @@ struct vm_session {
     int server_fd; /* 0 if not open */
     struct vm_stream_source stream_source;
     struct vm_stream_job sender;
-    /* Open until QEMU has answered after ppn-stream's handshakes, and otherwise 0. */
-    int reader_fd, control_fd;
+    int reader_fd;  /* open until QEMU has answered after ppn-stream's handshakes; otherwise 0 */
+    int control_fd; /* open while ppn-stream runs; otherwise 0 */
     struct os_io control;
+    struct os_timer rest;
+    struct ppn_instant burst_began; /* PPN_NEVER before the stream's first burst */
     struct vm_qmp_call ping;
     uint32_t reconnects;
+    bool has_rested;
+    bool must_drain; /* QEMU may still be reading for a ppn-stream that was ended */
     struct vm_stream_result sent;
     struct ppn_instant idle_since;
 };
@@ -171,6 +179,11 @@ void vm_session_stop(struct vm_session *session, const struct ppn_failure *why);
 void vm_session_watch(struct vm_session *session);
 /* Call it before the session is freed. `done` is not called afterwards. */
 void vm_session_close(struct vm_session *session);
+/* Ends the round's export and job before the daemon exits, because the scratch file would otherwise
+ * grow until the next daemon cleans up. It blocks briefly. vm_session_close must follow. */
+void vm_session_abandon(struct vm_session *session);
 /* Computes a fingerprint that changes whenever the VM's pack does. */
 void vm_session_pack_fingerprint(const struct vm_instance *instance,
                                  char mark[static VM_INCREMENT_PACK_FINGERPRINT]);
+
+void vm_session_flush(struct vm_script *script);

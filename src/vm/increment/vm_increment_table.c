@@ -18,11 +18,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
-#include "vm/host/vm_damage.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
+#include "vm/host/damage/vm_damage.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/scrub/table/scrub_bitmap.h"
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "vm/increment/vm_snapshot_slice.h"
 
-#include "vm/host/vm_base_image.h"
-#include "vm/host/vm_folder.h"
+#include "vm/host/damage/vm_base_image.h"
+#include "vm/host/state/vm_folder.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_shared.h"
 #include "vm/increment/vm_increment_session.h"
 
 /* A slice also ends after this much reading time, so that a restart loses little. The limit is
@@ -89,11 +89,6 @@ static void sync_file(struct vm_script *script)
     vm_sync_layer(script, 0);
 }
 
-static void flush_tables(struct vm_script *script)
-{
-    vm_block_io(script, VM_INCREMENT_NODE, "flush");
-}
-
 static void on_compared_in_session(void *context, const struct vm_checksums_result *result,
                                    const struct ppn_failure *failure)
 {
@@ -121,12 +116,11 @@ static void run_in_session(struct vm_script *script)
         vm_script_suspend(script, NULL);
 }
 
-static void on_visited(void *context, const struct vm_increment *increment,
+static void on_visited(void *context, const struct vm_increment *,
                        const struct ppn_failure *failure)
 {
     struct vm_snapshot_slice *slice = context;
     struct ppn_failure cause;
-    (void)increment;
 
     slice->visit = NULL;
     if (failure)
@@ -139,8 +133,8 @@ static void on_visited(void *context, const struct vm_increment *increment,
 
 enum ppn_error vm_snapshot_slice_begin(struct vm_snapshot_slice *slice, struct ppn_failure *failure)
 {
-    static vm_script_step *const steps[] = {require_bitmap, sync_file, flush_tables, run_in_session,
-                                            NULL};
+    static vm_script_step *const steps[] = {require_bitmap, sync_file, vm_session_flush,
+                                            run_in_session, NULL};
     if (!has_point(slice))
         return run_without_session(slice, failure);
 

@@ -4,14 +4,14 @@
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_clock.h"
-#include "os/os_sha256.h"
-#include "os/os_sparse.h"
-#include "unpack/confine.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_sha256.h"
+#include "lib/os/os_sparse.h"
+#include "lib/unpack/confine.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/increment/vm_sums_protocol.h"
 #include "vm/increment/vm_sums_source.h"
@@ -24,7 +24,9 @@ enum { PAGE_CHECKSUMS = 256 };
 static struct vm_checksums_request request;
 static struct vm_checksums_answer answer;
 static struct vm_chain *chain, *origin;
-static FILE *list;
+static FILE *list, *known_list;
+static struct vm_checksums_entry known_entry = {.block =
+                                                    UINT64_MAX}; /* the next one in that list */
 static struct vm_sums_source source;
 static struct vm_stream_file increment;
 static uint64_t increment_bytes;
@@ -200,16 +202,34 @@ static void open_source(void)
                                                .piece = request.source.writes ? &piece : NULL}};
 }
 
+static void read_known(uint64_t lowest)
+{
+    uint8_t bytes[VM_CHECKSUMS_ENTRY] = {};
+    size_t size = known_list ? fread(bytes, 1, sizeof(bytes), known_list) : 0;
+
+    known_entry = vm_checksums_entry_decode(bytes);
+    if (size == 0 && !(known_list && ferror(known_list)))
+        known_entry.block = UINT64_MAX;
+    else if (size < sizeof(bytes) || known_entry.block < lowest ||
+             known_entry.block >= vm_checksums_blocks(answer.disk_bytes, request.block_bits))
+        finish(PPN_ERROR_INVALID, "the list of checksums is damaged");
+}
+
 static void compare(uint64_t block)
 {
     struct vm_checksum old = table_sum(block);
-    struct vm_checksums_entry entry = {
-        block, request.source.present
-                   ? vm_sums_source_get(&source, (uint32_t)block, request.block_bits)
-                   : disk_sum(block, &old)};
+    struct vm_checksums_entry entry = {block, known_entry.sum};
     uint8_t bytes[VM_CHECKSUMS_ENTRY];
+    bool is_known = known_entry.block == block;
+
+    if (is_known)
+        read_known(block + 1);
+    else if (request.source.present)
+        entry.sum = vm_sums_source_get(&source, (uint32_t)block, request.block_bits);
+    else
+        entry.sum = disk_sum(block, &old);
     if (!scrub_resyncs_block(source.mismatch ? SCRUB_MISMATCH : SCRUB_NEW,
-                             !vm_checksum_matches(&entry.sum, &old)))
+                             is_known || !vm_checksum_matches(&entry.sum, &old)))
         return;
     if (request.incomplete && !request.top_only && !vm_checksum_is_zero(&old))
         entry.sum = vm_checksum_unreadable();
@@ -232,8 +252,9 @@ static void compare_all(void)
 {
     uint64_t blocks = vm_checksums_blocks(answer.disk_bytes, request.block_bits);
     struct ppn_instant end = ppn_after(os_clock_monotonic(), request.slice);
+    read_known(request.first_block);
     for (uint64_t block = request.first_block; block < blocks; block++) {
-        block = next_block(block, blocks);
+        block = ppn_min(next_block(block, blocks), known_entry.block);
         if (block >= blocks)
             return;
         if (origin && vm_chain_unwritten(chain, origin, block << request.block_bits,
@@ -319,14 +340,15 @@ static void confine(void)
         vm_helper_lower_priority();
     if (request.has_list)
         list = fdopen(VM_CHECKSUMS_FD_LIST, "w");
-    if (sodium_init() < 0 || (request.has_list && !list))
+    if (request.has_known)
+        known_list = fdopen(VM_CHECKSUMS_FD_KNOWN, "r");
+    if (sodium_init() < 0 || (request.has_list && !list) || (request.has_known && !known_list))
         finish(PPN_ERROR_IO, "out of memory");
     unpack_confine();
 }
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
-    (void)argv;
     vm_helper_begin(argc, &request, sizeof(request), VM_CHECKSUMS_PROTOCOL);
     confine();
     if (!ppn_hash_is_zero(&request.base_hash))

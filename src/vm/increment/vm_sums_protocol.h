@@ -4,7 +4,7 @@
 /* How the daemon talks to ppn-sums. The request is its standard input, and the answer its standard
  * output, both in the machine's byte order. The files are descriptors. */
 
-#include "os/os_space.h"
+#include "lib/os/os_space.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/scrub/table/scrub_table.h"
 
@@ -15,9 +15,13 @@ enum {
     VM_CHECKSUMS_FD_INCREMENT,
     VM_CHECKSUMS_FD_FIRST_LAYER
 };
-enum { VM_CHECKSUMS_FD_SOURCE = VM_CHECKSUMS_FD_DATA }; /* no run uses both descriptors */
+/* No run uses both descriptors of a pair. */
+enum {
+    VM_CHECKSUMS_FD_SOURCE = VM_CHECKSUMS_FD_DATA,
+    VM_CHECKSUMS_FD_KNOWN = VM_CHECKSUMS_FD_INCREMENT
+};
 
-enum { VM_CHECKSUMS_PROTOCOL = 5 };
+enum { VM_CHECKSUMS_PROTOCOL = 6 };
 
 struct vm_checksums_request {
     uint32_t protocol, block_bits, layer_count;
@@ -27,7 +31,7 @@ struct vm_checksums_request {
     struct os_space_use increment_use;
     char snapshot[VM_CHECKSUMS_TAG], origin[VM_CHECKSUMS_TAG];
     struct ppn_duration slice;
-    bool extract, committed;
+    bool extract, committed, has_known;
     struct ppn_hash base_hash;
     bool direct;
     struct scrub_access source;

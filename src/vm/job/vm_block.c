@@ -297,6 +297,8 @@ void vm_block_backup(struct vm_script *script, const struct vm_block_backup *bac
                   backup->device, "target", backup->target, "sync", backup->sync, "bitmap",
                   backup->bitmap, "bitmap-mode", backup->bitmap_mode, "auto-dismiss", false,
                   "x-perf", "max-workers", backup->workers);
+    if (backup->filter)
+        (void)json_object_set_new(job, "filter-node-name", json_string(backup->filter));
     if (backup->below_device)
         (void)json_object_update_new(job,
                                      json_pack("{s:s, s:s, s:b}", "on-source-error", "stop",

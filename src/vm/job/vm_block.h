@@ -95,6 +95,7 @@ void vm_block_transaction(struct vm_script *script, json_t *actions);
 struct vm_block_backup {
     const char *job, *device, *target, *sync;
     const char *bitmap, *bitmap_mode; /* or NULL */
+    const char *filter;               /* the name of the job's filter node, or NULL */
     int workers;
     bool below_device; /* the job's filter may be right below a disk device (vm_qmp_job.c) */
     /* If set, a persistent bitmap of this name begins on the device at the same moment. */

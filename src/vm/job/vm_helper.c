@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 #include "vm/qemu/vm_output.h"
 
 enum { OUTPUT_MAX = 1024 };

@@ -6,7 +6,7 @@
  * with the daemon. The answer should contain only integers, so that any bytes from a compromised
  * program form a valid struct. */
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 
 struct vm_helper;
 

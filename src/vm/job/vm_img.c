@@ -11,14 +11,14 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/qcow2_cache.h"
-#include "encryption/keys/core/vm_key.h"
-#include "image/image_qcow2_decode.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "unpack/protocol.h"
+#include "lib/base/assert.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/model/qcow2_cache.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/unpack/protocol.h"
+#include "pool/keys/vm_key.h"
 #include "vm/qemu/vm_output.h"
 
 enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
@@ -52,7 +52,7 @@ struct vm_img {
     void *context;
 };
 
-static enum ppn_error add_file(struct os_child_config *child, const char *path, int flags,
+enum ppn_error vm_img_add_file(struct os_child_config *child, const char *path, int flags,
                                int child_fd, struct ppn_failure *failure)
 {
     int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -66,7 +66,8 @@ static enum ppn_error add_layer(struct os_child_config *child, const struct vm_i
                                 int child_fd, struct ppn_failure *failure)
 {
     if (layer->fd <= 0)
-        return add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY, child_fd, failure);
+        return vm_img_add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY, child_fd,
+                               failure);
     int fd = fcntl(layer->fd, F_DUPFD_CLOEXEC, 0);
     if (fd < 0)
         return os_fail(failure, "%s", layer->path);
@@ -85,7 +86,7 @@ static enum ppn_error add_lock(struct os_child_config *child, const char *direct
     char path[OS_PATH_MAX];
     if (os_path_join(path, sizeof(path), directory, "lock"))
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
-    enum ppn_error error = add_file(child, path, O_RDONLY | O_CREAT, FD_LOCK, failure);
+    enum ppn_error error = vm_img_add_file(child, path, O_RDONLY | O_CREAT, FD_LOCK, failure);
     if (error || flock(last_file(child), LOCK_EX | LOCK_NB) == 0)
         return error;
     if (errno == EWOULDBLOCK)
@@ -128,7 +129,7 @@ static enum ppn_error add_files(struct os_child_config *child, const struct vm_i
 {
     char confine[OS_PROGRAM_MAX];
     os_process_helper("ppn-confine.so", PPN_HELPERS_FROM_SBIN, confine);
-    if (add_file(child, confine, O_RDONLY, FD_CONFINE, NULL))
+    if (vm_img_add_file(child, confine, O_RDONLY, FD_CONFINE, NULL))
         return ppn_fail(failure, PPN_ERROR_IO, "ppn-confine.so is missing; install PPN again");
     enum ppn_error error = config->directory ? add_lock(child, config->directory, failure) : PPN_OK;
     for (uint32_t i = 0; !error && i < config->layer_count; i++) {

@@ -8,11 +8,11 @@
  * It ends with the daemon. Until it has ended it holds the VM's lock, so that neither QEMU nor the
  * next daemon's qemu-img can start beside it. */
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/time.h"
-#include "image/image_format.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "lib/image/image_format.h"
+#include "lib/os/os_loop.h"
 
 enum { VM_IMG_LAYERS_MAX = 12, VM_IMG_ARGUMENTS_MAX = 24 };
 enum { VM_IMG_FOUND_LEAKS = 3 }; /* an exit code of `check`; leaked clusters only waste space */
@@ -70,6 +70,7 @@ struct vm_img_config {
     void *context;
 };
 
+struct os_child_config;
 struct vm_img;
 
 /* Fails with BUSY if another process has the lock (try again), with CORRUPT if a header is refused,
@@ -92,3 +93,7 @@ struct json_t *vm_img_clear(struct json_t *container, const char *secret);
 /* Turns block options into a "json:" file name, which the caller frees. It takes ownership of
  * `node`, and returns NULL for NULL. */
 char *vm_img_name(struct json_t *node);
+
+/* Opens a file without following a link, and hands it to the child as `child_fd`. */
+enum ppn_error vm_img_add_file(struct os_child_config *child, const char *path, int flags,
+                               int child_fd, struct ppn_failure *failure);

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/json.h"
+#include "lib/image/image_qcow2_decode.h"
 
 struct drop {
     enum vm_img_drop which;

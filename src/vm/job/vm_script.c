@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
 
 static void stop_waiting(struct vm_script *script)
 {

@@ -5,13 +5,13 @@
  * disk reads from top to bottom. A step may start one operation; the next step begins when that has
  * ended. After a failure the list `undo` runs, and then `done`.
  *
- * A script needs no VM and no running QEMU. vm/host/vm_scope.h binds one to a VM of this host. */
+ * A script needs no VM and no running QEMU. vm/host/state/vm_scope.h binds one to a VM of this host. */
 
 #include <jansson.h>
 #include <sys/types.h>
 
-#include "encryption/keys/core/vm_key.h"
-#include "os/os_worker.h"
+#include "lib/os/os_worker.h"
+#include "pool/keys/vm_key.h"
 #include "vm/job/vm_img.h"
 #include "vm/qemu/vm_image.h"
 #include "vm/qemu/vm_qmp_call.h"

@@ -8,8 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_process.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
 #include "vm/qemu/vm_launch.h"
 
 /* The address is valid until the returned descriptor is closed. Returns -1 if there is no such

@@ -4,7 +4,7 @@
 /* A sidecar is a program that runs as long as one QEMU does, and so outlives the daemon. It has a
  * pidfd of that QEMU, and a listening SOCK_SEQPACKET socket through which each daemon finds it. */
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 
 enum { VM_SIDECAR_FD_GUEST = 3, VM_SIDECAR_FD_LISTENER = 4 };
 

@@ -4,7 +4,6 @@
 /* The size of a VM that is imported from a disk, unless the request sets it. It is the same as for
  * `ppn run`. The node applies it, and the import plan shows it. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline uint32_t vm_import_default_cpus(bool windows)

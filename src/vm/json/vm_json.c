@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/tags.h"
-#include "base/vlan.h"
-#include "os/os_address.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/model/tags.h"
+#include "lib/model/vlan.h"
+#include "lib/os/os_address.h"
 
 /* ---- fields, by their tables ---- */
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Converts a VM's fields to and from JSON by their tables (base/vm_fields.h), for record.json, the
+/* Converts a VM's fields to and from JSON by their tables (lib/model/vm_fields.h), for record.json, the
  * API, and whatever else stores a config, such as a snapshot or an export. No I/O. */
 
 #include <jansson.h>
 
-#include "base/error.h"
-#include "base/vm_fields.h"
+#include "lib/base/error.h"
+#include "lib/model/vm_fields.h"
 
 /* Returns the complete config with the keys of record.json, or NULL if memory runs out. */
 json_t *vm_config_to_json(const struct ppn_vm_config *config);

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "image/image_format.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/number.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/model/disk_layout.h"
 #include "vm/json/vm_json.h"
 
 #define FORMAT "ppn-vm"
@@ -194,11 +194,10 @@ enum ppn_error vm_manifest_parse(struct ppn_slice text, struct vm_manifest *mani
         return damaged("it is too long", failure);
     if (text.size >= strlen(mark) && memcmp(text.data, mark, strlen(mark)) == 0)
         text = ppn_slice(text.data + strlen(mark), text.size - strlen(mark));
-    json_t *object = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
-    enum ppn_error error = object != NULL ? vm_manifest_from_json(object, manifest, failure)
-                                          : damaged("it is not JSON", failure);
-    json_decref(object);
-    return error;
+    json_auto_t *object =
+        json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
+    return object != NULL ? vm_manifest_from_json(object, manifest, failure)
+                          : damaged("it is not JSON", failure);
 }
 
 static uint64_t number_at(const struct image_reader *disk, uint64_t offset)

@@ -6,11 +6,11 @@
 
 #include <jansson.h>
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/vm.h"
-#include "base/vm_firmware_state.h"
-#include "image/image_reader.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/image/image_reader.h"
+#include "lib/model/vm.h"
+#include "lib/model/vm_firmware_state.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
 /* The name of VM_MANIFEST_DISK in the import of a raw disk. */
@@ -31,7 +31,7 @@ enum {
     VM_MANIFEST_NEWEST_VERSION = VM_MANIFEST_ENCRYPTED_NETWORK_VERSION,
     VM_MANIFEST_TEXT_MAX = 32 * 1024
 };
-/* The firmware state follows the disk, in the order of its table in base/vm_firmware_state.h. */
+/* The firmware state follows the disk, in the order of its table in lib/model/vm_firmware_state.h. */
 enum vm_manifest_file {
     VM_MANIFEST_DISK = 0,
     VM_MANIFEST_FIRMWARE = 1,

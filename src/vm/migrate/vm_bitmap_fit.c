@@ -7,11 +7,10 @@
  * has the same name, and serves a move to the replica, or the next round after a cancelled move. If
  * QEMU ends before that round, or the daemon dies while it replaces a bitmap, a resync follows. */
 
-#include "base/json.h"
-#include "base/log.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "vm/host/space/vm_thin.h"
 #include "vm/increment/vm_increment_bitmaps.h"
-#include "vm/json/vm_json.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 
@@ -38,7 +37,7 @@ static void copy_bitmap(struct vm_script *script, const char *from, const char *
     vm_block_add_action(actions, "block-dirty-bitmap-add",
                         json_pack("{s:s, s:s, s:O?, s:b}", "node", node, "name", to, "granularity",
                                   json_object_get(present(script), "granularity"), "disabled",
-                                  !json_is_true(json_object_get(present(script), "recording"))));
+                                  !ppn_json_flag(present(script), "recording")));
     vm_block_add_merge(
         actions, &(struct vm_block_copy){.node = node, .bitmap = from, .target = node, .copy = to});
     vm_block_transaction(script, actions);
@@ -95,7 +94,7 @@ static void choose_bitmaps(struct vm_script *script)
 
     json_decref(script->kept);
     script->kept = json_array();
-    if (json_is_true(json_object_get(disk, "ro"))) { /* the bitmaps are stored already */
+    if (ppn_json_flag(disk, "ro")) { /* the bitmaps are stored already */
         vm_script_return(script);
         return;
     }

@@ -8,19 +8,17 @@
  * No round can follow once the disk is frozen, so vm_changes_fit makes sure beforehand that the file
  * will fit. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/number.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
-#include "vm/host/vm_damage.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/json.h"
+#include "lib/base/number.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
+#include "vm/host/damage/vm_damage.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/increment/vm_increment_bitmaps.h"
-#include "vm/json/vm_json.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 
@@ -76,7 +74,7 @@ static void check_need(struct vm_script *script)
                        "the VM stopped in the meantime; try the move again");
 }
 
-static enum ppn_error create_file(struct vm_work *work)
+enum ppn_error vm_work_create_layer(struct vm_work *work)
 {
     return vm_layer_create(work->directory, work->number, work->user, &work->failure);
 }
@@ -84,9 +82,9 @@ static enum ppn_error create_file(struct vm_work *work)
 static void make_file(struct vm_script *script)
 {
     uid_t user = vm_host_uid(script->scope->host, vm_record_of(script)->slot);
-    vm_script_work(
-        script,
-        &(struct vm_work){.run = create_file, .number = unfinished_layer(script), .user = user});
+    vm_script_work(script, &(struct vm_work){.run = vm_work_create_layer,
+                                             .number = unfinished_layer(script),
+                                             .user = user});
 }
 
 static json_t *file_options(const struct vm_script *script, bool read_only)
@@ -112,8 +110,8 @@ static const json_t *find_bitmap(const struct vm_script *script)
     for (size_t i = 0; i < json_array_size(bitmaps); i++) {
         const json_t *bitmap = json_array_get(bitmaps, i);
         const char *name = json_string_value(json_object_get(bitmap, "name"));
-        if (name && strstr(name, point) && json_is_true(json_object_get(bitmap, "recording")) &&
-            !json_is_true(json_object_get(bitmap, "inconsistent")))
+        if (name && strstr(name, point) && ppn_json_flag(bitmap, "recording") &&
+            !ppn_json_flag(bitmap, "inconsistent"))
             return bitmap;
     }
     return NULL;

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/ovmf.h"
-#include "os/os_stream.h"
+#include "lib/model/ovmf.h"
+#include "lib/os/os_stream.h"
 #include "vm/migrate/vm_migrate_internal.h"
 
 enum { PROBE_S = 120, NAME_MAX_BYTES = 32, CPU_LINES_MAX = 64 };

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/migrate/vm_departure.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,23 +8,22 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/disk_fit.h"
-#include "base/json.h"
-#include "base/number.h"
-#include "base/space.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
-#include "image/image_qcow2_decode.h"
-#include "os/os_delete.h"
-#include "os/os_file.h"
+#include "lib/base/json.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/model/disk.h"
+#include "lib/model/disk_fit.h"
+#include "lib/model/space.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_memory_limits.h"
-#include "vm/host/vm_own_disk.h"
-#include "vm/host/vm_thin.h"
-#include "vm/host/vm_write_log.h"
+#include "vm/host/control/vm_write_log.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/running/vm_memory_limits.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_file.h"
+#include "vm/host/state/vm_own_disk.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_tpm.h"
@@ -276,14 +274,15 @@ static void take_over_overlays(struct vm_script *script)
     await_merge(script);
 }
 
-/* A failed commit leaves the disk writable, and QEMU could flush its tables during the transfer. */
+/* A failed commit leaves the disk writable, and QEMU could flush its tables during the transfer.
+ * The size of its clusters is not known here, so QEMU caches whole tables. */
 static void reopen_read_only(struct vm_script *script)
 {
     char text[VM_BLOCKDEV_TEXT];
     if (!vm_has_process(script) || !((struct vm_departure *)script->owner)->took_over)
         return;
 
-    vm_layer_blockdev(0, vm_standalone(vm_record_of(script)) ? NULL : "base", true, text);
+    vm_layer_blockdev(0, vm_standalone(vm_record_of(script)) ? NULL : "base", true, true, text);
     vm_block_reopen(script, json_loads(text, 0, NULL));
 }
 

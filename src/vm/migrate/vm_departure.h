@@ -42,7 +42,6 @@
  * crash. */
 
 #include "vm/core/vm_machine.h"
-#include "vm/disk/vm_layer.h"
 #include "vm/host/vm_host.h"
 #include "vm/job/vm_script.h"
 

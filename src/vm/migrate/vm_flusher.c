@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_worker.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_worker.h"
 
 enum { FLUSH_MS = 1000 };
 
@@ -30,10 +30,9 @@ static void flush(void *context)
     close(fd);
 }
 
-static void on_flushed(void *context, bool cancelled)
+static void on_flushed(void *context, [[maybe_unused]] bool cancelled)
 {
     struct vm_flusher *flusher = context;
-    (void)cancelled;
     flusher->working = false;
     if (flusher->closed)
         free(flusher);

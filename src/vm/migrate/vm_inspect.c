@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/job/vm_control.h"
 #include "vm/migrate/vm_migrate_internal.h"
 

@@ -8,12 +8,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/vm_fields.h"
-#include "os/os_file.h"
-#include "os/os_stream.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_stream.h"
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_cds.h"
-#include "vm/host/vm_encrypted.h"
+#include "vm/host/running/vm_cds.h"
+#include "vm/host/state/vm_encrypted.h"
 #include "vm/job/vm_control.h"
 #include "vm/migrate/vm_flusher.h"
 #include "vm/migrate/vm_migrate_internal.h"
@@ -258,10 +258,9 @@ static void pass_memory(struct vm_script *script)
     vm_control_pass_fd(script, VM_MEMORY_FD, listener_of(script)->memory_fd);
 }
 
-static void on_server_stopped(void *context, json_t *result, const struct ppn_failure *failure)
+static void on_server_stopped(void *context, json_t *, const struct ppn_failure *failure)
 {
     struct vm_arrival *arrival = context;
-    (void)result;
     arrival->loaded = !failure;
 }
 

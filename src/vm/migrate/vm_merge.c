@@ -15,17 +15,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/number.h"
-#include "base/retry.h"
-#include "base/space.h"
-#include "base/vm_fields.h"
-#include "os/os_delete.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_sector_scan.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
+#include "lib/base/retry.h"
+#include "lib/model/disk.h"
+#include "lib/model/space.h"
+#include "lib/model/vm_fields.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/operations/vm_sector_scan.h"
+#include "vm/host/space/vm_thin.h"
 #include "vm/increment/vm_increment_bitmaps.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
@@ -177,12 +176,11 @@ static void start_job(struct vm_script *script)
 
 /* A commit lifts the limit of the top overlay, so a guest that has used up its space waits for the
  * end of the merge instead. */
-static void watch_space(void *context, uint64_t done_bytes, uint64_t total_bytes)
+static void watch_space(void *context, [[maybe_unused]] uint64_t done_bytes,
+                        [[maybe_unused]] uint64_t total_bytes)
 {
     struct vm_script *script = context;
     struct vm_instance *instance = vm_instance_of(script);
-    (void)done_bytes;
-    (void)total_bytes;
     if (!instance || instance->merging || !vm_thin_is_exhausted(instance))
         return;
 
@@ -330,9 +328,8 @@ static void cancel_scan(struct vm_script *script)
 }
 
 /* The commit is tried in any case, because a newer overlay may hide the sector. */
-static void on_scanned(void *script, const struct ppn_failure *failure)
+static void on_scanned(void *script, const struct ppn_failure *)
 {
-    (void)failure;
     vm_script_resume(script, NULL);
 }
 

@@ -4,7 +4,7 @@
 /* Shared by the files of vm/migrate only. */
 
 #include "vm/core/vm_convergence.h"
-#include "vm/host/vm_scope.h"
+#include "vm/host/state/vm_scope.h"
 #include "vm/migrate/vm_departure.h"
 #include "vm/migrate/vm_listen.h"
 #include "vm/migrate/vm_relay.h"
@@ -152,3 +152,6 @@ void vm_step_resume(struct vm_script *script);
 
 /* Kills a QEMU that is still receiving its guest, so that the guest stays at the source. */
 void vm_listen_reject_guest(const struct vm_arrival *arrival);
+
+enum ppn_error vm_work_create_layer(struct vm_work *work);
+struct vm_sending *vm_sending_of(struct vm_script *script);

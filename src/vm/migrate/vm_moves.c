@@ -7,13 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/step.h"
-#include "os/os_btrfs.h"
-#include "os/os_delete.h"
-#include "os/os_mounts.h"
+#include "lib/base/step.h"
+#include "lib/os/os_btrfs.h"
+#include "lib/os/os_mounts.h"
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/migrate/vm_migrate_internal.h"
 
 enum { THREADS = 2, NAME_BYTES_MAX = 32 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* Puts a new overlay on a VM's disk, whether the guest runs or not. */
 
-#include "vm/host/vm_resources.h"
+#include "vm/host/state/vm_resources.h"
 #include "vm/migrate/vm_steps.h"
 
 static enum ppn_error create_layer(struct vm_work *work)
@@ -47,7 +47,7 @@ static void close_overlay(struct vm_script *script)
 static void open_overlay(struct vm_script *script)
 {
     char text[VM_BLOCKDEV_TEXT];
-    vm_layer_blockdev(script->scope->top + 1, NULL, false, text);
+    vm_layer_blockdev(script->scope->top + 1, NULL, false, false, text);
     vm_block_add(script, json_loads(text, 0, NULL));
 }
 

@@ -22,16 +22,11 @@ enum {
     SMALL_BYTES = 2 * 1024 * 1024
 };
 
-static struct vm_sending *sending_of(struct vm_script *script)
-{
-    return &((struct vm_departure *)script->owner)->sending;
-}
-
 /* ---- the stage ---- */
 
-static enum ppn_error create_stage(struct vm_work *work)
+struct vm_sending *vm_sending_of(struct vm_script *script)
 {
-    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
+    return &((struct vm_departure *)script->owner)->sending;
 }
 
 static void make_stage(struct vm_script *script)
@@ -43,9 +38,9 @@ static void make_stage(struct vm_script *script)
     else if (script->scope->top == VM_OVERLAYS_MAX)
         vm_script_fail(script, PPN_ERROR_FULL, "the disk already has %d overlays", VM_OVERLAYS_MAX);
     else
-        vm_script_work(
-            script,
-            &(struct vm_work){.run = create_stage, .number = script->scope->top + 1, .user = user});
+        vm_script_work(script, &(struct vm_work){.run = vm_work_create_layer,
+                                                 .number = script->scope->top + 1,
+                                                 .user = user});
 }
 
 /* The stage is never read after a crash, so it is never synced. */
@@ -97,19 +92,18 @@ static void start_job(struct vm_script *script, const char *from, const char *to
 
 static void start_staging(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     sending->pass_begun = os_now(script->loop);
     start_job(script, vm_layer(script->scope->top).node, STAGE,
               sending->passes++ == 0 ? "top" : "bitmap");
 }
 
 /* Staging sends nothing to the target, so the watchdog must be told that there is progress. */
-static void on_staged(void *context, uint64_t done_bytes, uint64_t total_bytes)
+static void on_staged(void *context, uint64_t done_bytes, [[maybe_unused]] uint64_t total_bytes)
 {
     struct vm_script *script = context;
-    (void)total_bytes;
     if (done_bytes > 0)
-        sending_of(script)->moved = os_now(script->loop);
+        vm_sending_of(script)->moved = os_now(script->loop);
 }
 
 static void await_staging(struct vm_script *script)
@@ -119,13 +113,13 @@ static void await_staging(struct vm_script *script)
 
 static void start_sending(struct vm_script *script)
 {
-    sending_of(script)->passed_bytes = sending_of(script)->disk_total;
+    vm_sending_of(script)->passed_bytes = vm_sending_of(script)->disk_total;
     start_job(script, STAGE, VM_PEER_NODE, "bitmap");
 }
 
 static void on_sent(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
-    struct vm_sending *sending = sending_of(context);
+    struct vm_sending *sending = vm_sending_of(context);
     sending->disk_sent = sending->passed_bytes + done_bytes;
     sending->disk_total = sending->passed_bytes + total_bytes;
 }
@@ -144,7 +138,7 @@ void vm_pass_once(struct vm_script *script)
 
 static void again_if_long(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     struct ppn_instant now = os_now(script->loop);
     uint64_t bytes = sending->disk_total - sending->passed_bytes;
     if (bytes <= SMALL_BYTES || !ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), now))

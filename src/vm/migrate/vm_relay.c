@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_loop.h"
+#include "lib/os/os_loop.h"
 
 enum { BUFFER_BYTES = 256 * 1024, UNSENT_BYTES = 128 * 1024, SILENCE_S = 10 };
 
@@ -54,11 +54,10 @@ static void close_sides(struct vm_relay *relay)
     }
 }
 
-static void on_ready(void *context, unsigned ready)
+static void on_ready(void *context, unsigned)
 {
     struct vm_relay *relay = context;
     struct side *sides = relay->sides;
-    (void)ready;
     if (!carry(relay, &sides[0], &sides[1]) || !carry(relay, &sides[1], &sides[0])) {
         close_sides(relay);
         return;

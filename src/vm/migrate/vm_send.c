@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "os/os_file.h"
+#include "lib/base/json.h"
+#include "lib/os/os_file.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_output.h"
@@ -26,11 +26,6 @@ enum {
     MIRROR_BUFFER_BYTES = 2 * 1024 * 1024
 };
 #define NO_BANDWIDTH_LIMIT ((json_int_t)1 << 40)
-
-static struct vm_sending *sending_of(struct vm_script *script)
-{
-    return &((struct vm_departure *)script->owner)->sending;
-}
 
 void vm_send_cut(struct vm_departure *departure)
 {
@@ -142,7 +137,7 @@ static bool passed(struct ppn_instant since, int64_t ms, struct ppn_instant now)
 /* Whether the mirror has stalled. vm_pass.c monitors the passes of an encrypted disk. */
 static bool disk_stalled(struct vm_script *script, struct ppn_instant now)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     return !sending->memory && sending->passes == 0 && sending->disk_sent < sending->disk_total &&
            vm_disk_stalled(&sending->disk_backlog, now, sending->disk_total - sending->disk_sent);
 }
@@ -150,7 +145,7 @@ static bool disk_stalled(struct vm_script *script, struct ppn_instant now)
 static void on_watchdog(void *context)
 {
     struct vm_script *script = context;
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     struct ppn_instant now = os_now(script->loop);
     uint64_t bytes = sending->memory ? sending->memory_sent : vm_relay_bytes(sending->relay);
     if (sending->memory && sending->passes > 0) /* memory is not polled during a pass */
@@ -174,12 +169,12 @@ static void on_watchdog(void *context)
 static void on_event(void *context, const char *name, json_t *data)
 {
     struct vm_script *script = context;
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     if (!name)
         return;
 
     /* A guest that a failed write has paused is sent as it is, so that pause has no time limit. */
-    if (strcmp(name, "BLOCK_IO_ERROR") == 0 && strcmp(ppn_json_text(data, "action"), "stop") == 0)
+    if (strcmp(name, "BLOCK_IO_ERROR") == 0 && ppn_json_is(data, "action", "stop"))
         sending->write_failed = true;
     if (strcmp(name, "STOP") == 0 && !sending->write_failed && sending->stopped.ns == PPN_NEVER.ns)
         sending->stopped = os_now(script->loop);
@@ -215,15 +210,15 @@ static void pass_disk(struct vm_script *script)
     if (script->scope->top != vm_transit_of(script).overlays)
         vm_script_fail(script, PPN_ERROR_CONFLICT,
                        "an overlay of the move is missing in QEMU; try again");
-    else if (!sending_of(script)->relay)
+    else if (!vm_sending_of(script)->relay)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
     else
-        vm_control_pass_fd(script, VM_DISK_FD, sending_of(script)->disk_fd);
+        vm_control_pass_fd(script, VM_DISK_FD, vm_sending_of(script)->disk_fd);
 }
 
 static void open_peer(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     os_close(&sending->disk_fd);
     sending->blocked = sending->moved = os_now(script->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
@@ -243,7 +238,7 @@ static void start_mirror(struct vm_script *script)
 
 static void on_mirrored(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
-    struct vm_sending *sending = sending_of(context);
+    struct vm_sending *sending = vm_sending_of(context);
     sending->disk_sent = done_bytes;
     sending->disk_total = total_bytes;
 }
@@ -256,7 +251,7 @@ static void await_mirror(struct vm_script *script)
 static void send_disk(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {start_mirror, await_mirror, NULL};
-    sending_of(script)->blocked = PPN_NEVER;
+    vm_sending_of(script)->blocked = PPN_NEVER;
     if (vm_block_has_adapter(script))
         vm_pass_catch_up(script);
     else
@@ -265,7 +260,7 @@ static void send_disk(struct vm_script *script)
 
 static void keep_up(struct vm_script *script)
 {
-    if (vm_block_has_adapter(script) && sending_of(script)->stopped.ns == PPN_NEVER.ns)
+    if (vm_block_has_adapter(script) && vm_sending_of(script)->stopped.ns == PPN_NEVER.ns)
         vm_pass_once(script);
 }
 
@@ -283,7 +278,7 @@ static void await_mirror_end(struct vm_script *script)
 static void send_rest(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {end_mirror, await_mirror_end, NULL};
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     if (sending->stopped.ns == PPN_NEVER.ns)
         sending->stopped = os_now(script->loop);
     if (vm_block_has_adapter(script))
@@ -302,8 +297,8 @@ static void set_capabilities(struct vm_script *script)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         (void)json_array_append_new(list,
                                     json_pack("{s:s, s:b}", "capability", names[i], "state", true));
-    sending_of(script)->memory = true;
-    sending_of(script)->moved = os_now(script->loop);
+    vm_sending_of(script)->memory = true;
+    vm_sending_of(script)->moved = os_now(script->loop);
     vm_script_command(script, "migrate-set-capabilities", json_pack("{s:o}", "capabilities", list));
 }
 
@@ -311,7 +306,7 @@ static void set_parameters(struct vm_script *script)
 {
     vm_script_command(script, "migrate-set-parameters",
                       json_pack("{s:i, s:I, s:i, s:i, s:i}", "downtime-limit",
-                                (int)sending_of(script)->downtime_ms, "max-bandwidth",
+                                (int)vm_sending_of(script)->downtime_ms, "max-bandwidth",
                                 NO_BANDWIDTH_LIMIT, "max-cpu-throttle", VM_THROTTLE_MAX_PERCENT,
                                 "cpu-throttle-initial", VM_THROTTLE_STEP_PERCENT,
                                 "cpu-throttle-increment", VM_THROTTLE_STEP_PERCENT));
@@ -319,24 +314,24 @@ static void set_parameters(struct vm_script *script)
 
 static void pass_memory(struct vm_script *script)
 {
-    vm_control_pass_fd(script, VM_MEMORY_FD, sending_of(script)->memory_fd);
+    vm_control_pass_fd(script, VM_MEMORY_FD, vm_sending_of(script)->memory_fd);
 }
 
 static void migrate(struct vm_script *script)
 {
-    sending_of(script)->awaited = "pre-switchover";
+    vm_sending_of(script)->awaited = "pre-switchover";
     vm_script_command(script, "migrate", json_pack("{s:s}", "uri", "fd:" VM_MEMORY_FD));
 }
 
 static void poll_migration(struct vm_script *script)
 {
-    sending_of(script)->asleep = sending_of(script)->news = false;
+    vm_sending_of(script)->asleep = vm_sending_of(script)->news = false;
     ask_migration(script);
 }
 
 static void read_migration(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     json_int_t sent = 0, left = 0, passes = 0;
     if (json_unpack(script->result, "{s:{s:I, s:I, s:I}}", "ram", "transferred", &sent, "remaining",
                     &left, "dirty-sync-count", &passes) == 0) {
@@ -367,7 +362,7 @@ static void read_migration(struct vm_script *script)
 
 static void poll_again(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     vm_script_go_to(script, poll_migration);
     sending->asleep = !sending->news;
     if (sending->asleep)
@@ -383,13 +378,13 @@ static void await_migration(struct vm_script *script)
 
 static void switch_over(struct vm_script *script)
 {
-    sending_of(script)->awaited = "completed";
+    vm_sending_of(script)->awaited = "completed";
     vm_script_command(script, "migrate-continue", json_pack("{s:s}", "state", "pre-switchover"));
 }
 
 static void note_pause(struct vm_script *script)
 {
-    struct vm_sending *sending = sending_of(script);
+    struct vm_sending *sending = vm_sending_of(script);
     struct ppn_duration pause = ppn_between(sending->stopped, os_now(script->loop));
     sending->paused_ms = (uint32_t)(pause.ns / 1000000);
     os_timer_stop(&sending->watchdog);

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "vm/migrate/vm_steps.h"
 
-#include <string.h>
-
-#include "base/assert.h"
-#include "base/json.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/space/vm_thin.h"
 
 struct vm_transit vm_transit_of(const struct vm_script *script)
 {
@@ -78,7 +76,7 @@ const json_t *vm_beneath_adapter(const struct vm_script *script)
 {
     for (size_t i = 0; i < json_array_size(script->result); i++) {
         const json_t *node = json_array_get(script->result, i);
-        while (node && strcmp(ppn_json_text(node, "node-name"), vm_block_adapter(script)) != 0)
+        while (node && !ppn_json_is(node, "node-name", vm_block_adapter(script)))
             node = json_object_get(node, "parent");
         if (node)
             return json_object_get(node, "parent");

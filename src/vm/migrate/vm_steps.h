@@ -3,7 +3,7 @@
 
 /* Steps that a departure and a merge share. */
 
-#include "vm/host/vm_folder.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
 

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/limits.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/limits.h"
 
 bool vm_address_set(const struct vm_address *address)
 {

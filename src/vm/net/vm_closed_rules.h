@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_rules.h"
 
 /* Writes the firewall rules for the guests whose ports are closed (vm_nic_close_ports). Pure. */

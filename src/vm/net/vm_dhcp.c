@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/model/endpoint.h"
 #include "vm/net/vm_packet.h"
 
 enum { IP_HEADER = 20, UDP_HEADER = 8, PROTOCOL_UDP = 17, CLIENT_PORT = 68 };

@@ -8,11 +8,10 @@
  * dnsmasq is not used for this. It needs UDP port 67 on all addresses of the machine, which
  * libvirt or Pi-hole may have, and every firewall on the machine would have to let guests in. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_address.h"
 
 enum {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides which of the guests' firewall settings (base/firewall.h) apply on this machine now. The
+/* Decides which of the guests' firewall settings (lib/model/firewall.h) apply on this machine now. The
  * result for one guest is its filter. Pure. */
 
-#include "base/firewall.h"
-#include "base/limits.h"
+#include "lib/base/limits.h"
+#include "lib/model/firewall.h"
 
 enum {
     /* The rules of all guests of a machine. A guest whose rules do not fit gets none. */

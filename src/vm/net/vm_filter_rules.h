@@ -4,7 +4,7 @@
 /* The nftables rules for the filters of guests (vm_filter.h). A machine without such a guest has
  * none of them. Pure. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_rules.h"
 
 #define VM_GUARD_TABLE "ppn_vm_guard"

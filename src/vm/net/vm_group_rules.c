@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "vm/net/vm_rules_text.h"
 
 _Static_assert(VM_NUMBER_GROUPED == 0x80, "one bit tells the default group");

@@ -11,7 +11,7 @@
  * The machine of a VM always knows its group, and checks the packets from it and to it. So no extra
  * packet gets through because another machine does not yet know of a change of group. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_rules.h"
 
 enum { VM_GROUP_RULES_TEXT = (VM_CROSSINGS_MAX + VM_REGROUPED_MAX) * 60 + 8192 };

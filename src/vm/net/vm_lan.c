@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "os/os_net.h"
+#include "lib/base/log.h"
+#include "lib/os/os_net.h"
 #include "vm/net/vm_lan_filter.h"
 #include "vm/net/vm_lan_problem.h"
 #include "vm/net/vm_lan_vlan.h"

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "vm/net/vm_address.h"
 #include "vm/net/vm_lan_state.h"
 

@@ -6,7 +6,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "vm/net/vm_packet.h"
 #include "vm/net/vm_tap.h"
 

@@ -17,7 +17,6 @@
  * ARP, ICMP and DHCP. IPv6, options and fragments do not. */
 
 #include <linux/filter.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { VM_LAN_FILTER_LENGTH = 40 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/net/vm_lan_probe.h"
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 void vm_lan_probe_guest(struct vm_lan_probe *probe, uint32_t address)
 {

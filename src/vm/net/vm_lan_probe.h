@@ -17,7 +17,7 @@
  *
  * Addresses are numbers, and 0 means no address. All zeros is the state of a new interface. */
 
-#include "base/guest_report.h"
+#include "lib/model/guest_report.h"
 
 enum {
     VM_LAN_ROUND_MS = 2000, /* Linux ignores an announcement within a second of the one before */

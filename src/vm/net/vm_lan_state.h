@@ -3,15 +3,14 @@
 
 /* The state that the files behind vm_lan.h share. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/limits.h"
-#include "base/vlan.h"
-#include "os/os_loop.h"
-#include "os/os_net.h"
-#include "os/os_net_vlan.h"
+#include "lib/base/error.h"
+#include "lib/base/limits.h"
+#include "lib/model/vlan.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_net_vlan.h"
 #include "vm/net/vm_lan_probe.h"
 
 enum { VM_LAN_PEERS_MAX = 3 };

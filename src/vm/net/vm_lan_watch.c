@@ -4,11 +4,11 @@
 /* The sockets and the timer that drive vm_lan_probe.h. */
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "os/os_arp.h"
-#include "os/os_link.h"
-#include "os/os_nft_table.h"
+#include "lib/base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_arp.h"
+#include "lib/os/os_link.h"
+#include "lib/os/os_nft_table.h"
 #include "vm/net/vm_dhcp.h"
 #include "vm/net/vm_lan_rules.h"
 #include "vm/net/vm_packet.h"
@@ -114,13 +114,12 @@ static uint32_t router_to_ask(const struct vm_lan *lan)
     return lan->wifi && lan->peers[0] != 0 ? 0 : lan->host.router;
 }
 
-static void on_lan(void *context, uint16_t protocol, const uint8_t from[static 6],
+static void on_lan(void *context, uint16_t protocol, [[maybe_unused]] const uint8_t from[static 6],
                    struct ppn_slice packet)
 {
     struct vm_lan_card *nic = context;
     uint32_t sender = protocol == OS_LINK_ARP ? vm_packet_arp_sender(packet) : 0;
     bool asked = sender == router_to_ask(nic->lan);
-    (void)from;
     for (uint32_t i = 0; i < VM_LAN_PEERS_MAX; i++)
         asked = asked || sender == nic->lan->peers[i];
     if (sender != 0 && asked)

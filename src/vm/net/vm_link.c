@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "os/os_link.h"
+#include "lib/base/log.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_link.h"
 #include "vm/net/vm_dhcp.h"
 #include "vm/net/vm_packet.h"
 #include "vm/net/vm_tap.h"

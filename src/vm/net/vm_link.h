@@ -7,10 +7,9 @@
 
 #include <stdint.h>
 
-#include "base/limits.h"
-#include "os/os_loop.h"
+#include "lib/base/limits.h"
+#include "lib/os/os_loop.h"
 #include "vm/core/vm_boot.h"
-#include "vm/net/vm_address.h"
 
 struct vm_link_hooks {
     void *context;

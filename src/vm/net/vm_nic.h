@@ -41,10 +41,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/guest_report.h"
-#include "base/limits.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/model/guest_report.h"
+#include "lib/base/limits.h"
+#include "lib/os/os_loop.h"
 #include "vm/net/vm_lan_state.h"
 #include "vm/net/vm_link.h"
 #include "vm/net/vm_people_rules.h"

@@ -3,7 +3,6 @@
 
 /* Finds the rules of other firewalls that block the traffic of VMs. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Whether other rules in the output of `nft list ruleset` drop the forwarded packets or DNS queries

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "os/os_address.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "vm/net/vm_closed_rules.h"
 #include "vm/net/vm_published_rules.h"
 #include "vm/net/vm_ranges.h"

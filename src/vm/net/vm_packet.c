@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 
 enum { ARP_REQUEST = 1, ARP_REPLY = 2, RARP_REQUEST = 3 };
 enum { IPV6_HEADER = 40, PROTOCOL_ICMPV6 = 58, SOLICIT = 135, ADVERT = 136, TARGET = 8 };

@@ -4,10 +4,9 @@
 /* Asks a guest whether it has its addresses, by ARP and neighbour discovery. Unlike a ping, these
  * pass the guest's firewall. Packets are without their Ethernet header. Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_address.h"
 
 enum { VM_PACKET_ARP_SIZE = 28, VM_PACKET_SOLICIT_SIZE = 72 };

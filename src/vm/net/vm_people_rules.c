@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "vm/net/vm_rules_text.h"
 
 uint16_t vm_people_dns_port(const uint8_t range4[static 16], const uint8_t address[static 16])

@@ -8,7 +8,7 @@
  * So open connections end when a grant is withdrawn, even if only one of the two machines knows
  * that. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_rules.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "os/os_net.h"
+#include "lib/os/os_net.h"
 #include "vm/net/vm_address.h"
 
 /* A VM of this machine and another VM of its group, here or elsewhere. */

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_address.h"
 
 enum {

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
 #include "vm/net/vm_rules_text.h"
 
 enum { LINE_MAX_BYTES = 256 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_rules.h"
 
 /* Packets from the LAN to a published port pass this chain. It exists even without ports, and is

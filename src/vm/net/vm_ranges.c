@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "vm/net/vm_ranges.h"
 
-#include "base/endpoint.h"
-#include "base/slice.h"
+#include "lib/base/slice.h"
+#include "lib/model/endpoint.h"
 
 #define RANGE(a, b, c, d, prefix)                                                                  \
     {.address = (uint32_t)(a) << 24 | (b) << 16 | (c) << 8 | (d), .bits = (prefix)}

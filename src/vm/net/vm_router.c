@@ -3,9 +3,8 @@
 
 #include <string.h>
 
-#include "base/endpoint.h"
-#include "base/slice.h"
-#include "os/os_neighbour.h"
+#include "lib/base/slice.h"
+#include "lib/os/os_neighbour.h"
 
 bool vm_router_update(struct vm_router *router)
 {

@@ -4,8 +4,8 @@
 /* Identifies the LAN that this machine is on, by the address and the MAC address of its IPv4
  * default gateway. Many LANs have the same addresses, so those alone would not tell them apart. */
 
-#include "base/firewall.h"
-#include "os/os_net.h"
+#include "lib/model/firewall.h"
+#include "lib/os/os_net.h"
 
 struct vm_router {
     struct os_net_route route;

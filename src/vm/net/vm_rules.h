@@ -4,10 +4,9 @@
 /* The input from which the firewall rules of VMs are written, and the ports that they redirect
  * to. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "vm/net/vm_filter.h"
 #include "vm/net/vm_pool.h"
 #include "vm/net/vm_published.h"

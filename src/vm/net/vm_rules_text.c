@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 void vm_rules_add(struct ppn_writer *text, const char *format, ...)
 {

@@ -3,7 +3,7 @@
 
 /* Helpers for the files that write the firewall rules of VMs. Pure. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/net/vm_tap.h"
 
 #define TAPS "\"" VM_TAP_PREFIX "*\""

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/log.h"
-#include "os/os_file.h"
+#include "lib/base/log.h"
+#include "lib/os/os_file.h"
 
 enum { SYSCTL_PATH = 128 };
 

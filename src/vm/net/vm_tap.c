@@ -12,13 +12,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/vlan.h"
-#include "os/os_file.h"
-#include "os/os_net.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/model/vlan.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_net.h"
 #include "vm/net/vm_sysctl.h"
 
 /* Lists all interfaces at once. Asking for a missing name would make the kernel search for a

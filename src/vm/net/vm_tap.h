@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/limits.h"
-#include "os/os_net.h"
+#include "lib/base/error.h"
+#include "lib/base/limits.h"
+#include "lib/os/os_net.h"
 #include "vm/net/vm_address.h"
 
 #define VM_TAP_PREFIX     "ppnvm"

@@ -4,7 +4,7 @@
 #include <net/if.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/net/vm_sysctl.h"
 
 static const char kind[] = "ipv4/conf";

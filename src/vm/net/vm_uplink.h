@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "os/os_net.h"
+#include "lib/os/os_net.h"
 
 enum {
     VM_UPLINKS_MAX = 8,

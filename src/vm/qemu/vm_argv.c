@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/ovmf.h"
-#include "base/qcow2_cache.h"
+#include "lib/base/assert.h"
+#include "lib/model/ovmf.h"
+#include "lib/model/qcow2_cache.h"
 #include "vm/core/vm.h"
 #include "vm/qemu/vm_uefi.h"
 
@@ -128,7 +128,7 @@ static void add_cpu(struct vm_argv *argv, const struct vm_qemu *qemu)
     addf(argv, "%s", text);
 }
 
-/* The VNC server listens nowhere; vm/host/vm_screen.h hands it its viewers. */
+/* The VNC server listens nowhere; vm/host/running/vm_screen.h hands it its viewers. */
 static void add_screen(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     option(argv, "-display", "none");
@@ -242,23 +242,29 @@ uint32_t vm_layer_of_node(const char *node)
     return number;
 }
 
-void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
+void vm_layer_blockdev(uint32_t number, const char *below, bool frozen, bool whole_tables,
                        char text[static VM_BLOCKDEV_TEXT])
 {
     struct vm_layer layer = vm_layer(number);
     const char *quote = below ? "\"" : "";
-    char caches[VM_BLOCKDEV_TEXT / 4] = "";
+    char caches[VM_BLOCKDEV_TEXT / 4] = "", entries[VM_BLOCKDEV_TEXT / 8] = "";
 
+    if (!whole_tables)
+        (void)snprintf(entries, sizeof(entries), "\"l2-cache-entry-size\":%d,",
+                       PPN_QCOW2_L2_CACHE_ENTRY_BYTES);
     if (number == 0) /* only this layer has snapshots */
-        (void)snprintf(caches, sizeof(caches), "\"l2-cache-size\":%d,\"refcount-cache-size\":%d,",
-                       PPN_QCOW2_L2_CACHE_BYTES, PPN_QCOW2_REFCOUNT_CACHE_BYTES);
+        (void)snprintf(
+            caches, sizeof(caches),
+            "\"l2-cache-size\":%d,\"refcount-cache-size\":%d,\"cache-clean-interval\":0,",
+            PPN_QCOW2_L2_CACHE_BYTES, PPN_QCOW2_REFCOUNT_CACHE_BYTES);
 
-    int length = snprintf(text, VM_BLOCKDEV_TEXT,
-                          "{\"driver\":\"qcow2\",\"node-name\":\"%s\",\"backing\":%s%s%s,"
-                          "\"read-only\":%s,%s\"discard\":\"unmap\",\"file\":{\"driver\":\"file\","
-                          "\"node-name\":\"%s-file\",\"filename\":\"%s\",\"discard\":\"unmap\"}}",
-                          layer.node, quote, below ? below : "null", quote,
-                          frozen ? "true" : "false", caches, layer.node, layer.file);
+    int length =
+        snprintf(text, VM_BLOCKDEV_TEXT,
+                 "{\"driver\":\"qcow2\",\"node-name\":\"%s\",\"backing\":%s%s%s,"
+                 "\"read-only\":%s,%s%s\"discard\":\"unmap\",\"file\":{\"driver\":\"file\","
+                 "\"node-name\":\"%s-file\",\"filename\":\"%s\",\"discard\":\"unmap\"}}",
+                 layer.node, quote, below ? below : "null", quote, frozen ? "true" : "false",
+                 caches, entries, layer.node, layer.file);
     PPN_ASSERT(length > 0 && length < VM_BLOCKDEV_TEXT);
 }
 
@@ -335,7 +341,7 @@ static struct vm_layer add_layers(struct vm_argv *argv, const struct vm_qemu *qe
     for (uint32_t number = 0; number <= qemu->overlays; number++) {
         char text[VM_BLOCKDEV_TEXT];
         vm_layer_blockdev(number, number == 0 && !has_base ? NULL : below.node,
-                          number < qemu->overlays, text);
+                          number < qemu->overlays, number == 0 && qemu->whole_tables, text);
         add(argv, "-blockdev");
         addf(argv, "%s", text);
         below = vm_layer(number);

@@ -11,13 +11,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/disk_layout.h"
-#include "base/error.h"
-#include "base/firmware.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/windows_devices.h"
-#include "image/image_format.h"
+#include "lib/model/disk_layout.h"
+#include "lib/base/error.h"
+#include "lib/model/firmware.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/model/windows_devices.h"
+#include "lib/image/image_format.h"
 #include "vm/core/vm_cpu.h"
 #include "vm/core/vm_machine.h"
 #include "vm/core/vm_msg.h"
@@ -59,7 +59,7 @@ enum { VM_READY_BUFFER = 4096 };
 /* The id of the controller that a guest gets for the host's USB devices, unless it has one anyway. */
 #define VM_USB_CONTROLLER "usb-controller"
 
-enum { VM_CARDS_MAX = 2, VM_LAYER_NAME = 32, VM_BLOCKDEV_TEXT = 256 };
+enum { VM_CARDS_MAX = 2, VM_LAYER_NAME = 32, VM_BLOCKDEV_TEXT = 384 };
 
 /* The names of a layer of the disk (vm/disk/vm_layer.h). */
 struct vm_layer {
@@ -69,8 +69,9 @@ struct vm_layer {
 struct vm_layer vm_layer(uint32_t number);
 /* Above VM_OVERLAYS_MAX: it is no layer. */
 uint32_t vm_layer_of_node(const char *node);
-/* The JSON that opens a layer, for -blockdev and blockdev-add. below: a node, or NULL. */
-void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
+/* The JSON that opens a layer, for -blockdev and blockdev-add. below: a node, or NULL.
+ * With whole_tables, QEMU's cache has its default entries, which fit clusters of any size. */
+void vm_layer_blockdev(uint32_t number, const char *below, bool frozen, bool whole_tables,
                        char text[static VM_BLOCKDEV_TEXT]);
 
 /* An encrypted guest's device has the first node, which lies in the second, and that in the top
@@ -78,7 +79,7 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
 #define VM_NODE_CLEAR "clear"
 #define VM_NODE_LUKS  "luks"
 #define VM_SECRET     "disk-key"
-#define VM_NODE_WRITE_LOG "write-log" /* the filter of vm/host/vm_write_log.h */
+#define VM_NODE_WRITE_LOG "write-log" /* the filter of vm/host/control/vm_write_log.h */
 #define VM_CLEAR_OPTIONS                                                                           \
     "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS           \
     "\",\"backing\":null,\"discard\":\"unmap\"}"
@@ -122,6 +123,7 @@ struct vm_qemu {
     bool standalone; /* there is no base image */
     bool nbd_base;   /* with `standalone`: the disk is an overlay on the NBD socket VM_FD_BASE */
     uint32_t overlays;
+    bool whole_tables; /* for layer 0, as in vm_layer_blockdev; overlays have large clusters */
     struct ppn_disk_layout layout; /* a disk of 0 bytes extends to the end of the image */
     bool encrypted, sealed;
     const char *incoming_cpu; /* not NULL: it waits for a running guest that has this -cpu */

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum { MEMBERSHIP_MAX = 4096, GROUP_PATH = 1024, VALUE_MAX = 64, CPU_PERIOD_US = 100000 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/name.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/base/name.h"
+#include "lib/os/os_stream.h"
 
 struct vm_viewer {
     struct vm_console *console;

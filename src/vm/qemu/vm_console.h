@@ -6,8 +6,8 @@
  * guest. QEMU's log has the earlier output. Output is delivered at once; the caller must handle
  * slow viewers. */
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 struct os_loop;
 struct vm_console;

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_clock.h"
-#include "os/os_file.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
 
 enum { READS_MAX = 100, TICK_MS = 20, MS_PER_S = 1000, NS_PER_MS = 1000000 };
 

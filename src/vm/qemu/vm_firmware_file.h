@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads a VM's firmware state (base/vm_firmware_state.h) from its folder, even while the guest changes it.
+/* Reads a VM's firmware state (lib/model/vm_firmware_state.h) from its folder, even while the guest changes it.
  * The functions block. */
 
-#include "base/error.h"
-#include "base/vm_firmware_state.h"
+#include "lib/base/error.h"
+#include "lib/model/vm_firmware_state.h"
 
 /* Reads the file as it was at one instant; the caller frees *bytes. Fails with NOT_FOUND if the
  * file is missing, with CORRUPT if it is incomplete, and with BUSY if it changed during every

@@ -3,7 +3,7 @@
 
 #include <stdint.h>
 
-#include "image/image_format.h"
+#include "lib/image/image_format.h"
 
 enum { VM_PATH_MAX = 511 };
 

@@ -9,11 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/disk_layout.h"
-#include "base/vm_fields.h"
-#include "os/os_file.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/qcow2_cache.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_stream.h"
 #include "vm/core/vm.h"
 #include "vm/net/vm_address.h"
 #include "vm/qemu/vm_argv.h"
@@ -106,6 +108,21 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
     return PPN_OK;
 }
 
+/* QEMU refuses cache entries that are larger than a cluster, and an imported disk may have clusters
+ * of any size. If the header is unreadable, QEMU will report that. */
+static bool needs_whole_tables(const char *directory)
+{
+    uint8_t bytes[QCOW2_V2_HEADER];
+    int fd = -1;
+    if (os_file_open_beneath(directory, vm_layer(0).file, O_RDONLY, 0, &fd, NULL) != PPN_OK)
+        return true;
+
+    ssize_t size = read(fd, bytes, sizeof(bytes));
+    close(fd);
+    return qcow2_decode_header(ppn_slice(bytes, size > 0 ? (size_t)size : 0)).cluster_bytes <
+           PPN_QCOW2_L2_CACHE_ENTRY_BYTES;
+}
+
 /* A record from before "ppn encrypt" would give the guest its ciphertext to write on. */
 static bool seed_is_sealed(int directory)
 {
@@ -193,7 +210,7 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
     if (!error)
         error = give_files(launch, h->directory, failure);
     if (!error)
-        error = listen_at(h->directory, "qmp.sock", &h->qmp, failure);
+        error = listen_at(h->directory, VM_MONITOR_SOCKET, &h->qmp, failure);
     if (!error)
         error = listen_at(h->directory, "console.sock", &h->console, failure);
     if (!error)
@@ -338,6 +355,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .nbd_base = launch->nbd_fd > 0,
         .layout = layout_of(launch),
         .overlays = record->transit.overlays,
+        .whole_tables = needs_whole_tables(launch->directory),
         .encrypted = record->config.demand.encrypted,
         .sealed = ppn_config_sealed(&record->config),
         .incoming_cpu = launch->incoming_cpu,
@@ -391,14 +409,15 @@ enum ppn_error vm_launch_disk(const struct vm_launch *launch, struct os_child **
     struct vm_qemu qemu = {.program = launch->program,
                            .base_format = standalone ? IMAGE_RAW : launch->image->format,
                            .standalone = standalone,
-                           .overlays = launch->record->transit.overlays};
+                           .overlays = launch->record->transit.overlays,
+                           .whole_tables = true};
     struct vm_argv argv;
     vm_argv_build_disk(&argv, &qemu);
     enum ppn_error error = open_disk(launch, &h, failure);
     if (!error)
         error = give_files(launch, h.directory, failure);
     if (!error)
-        error = listen_at(h.directory, "qmp.sock", &h.qmp, failure);
+        error = listen_at(h.directory, VM_MONITOR_SOCKET, &h.qmp, failure);
     struct os_child_config config = {
         .argv = argv.list,
         .directory = launch->directory,

@@ -9,8 +9,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/error.h"
-#include "os/os_child.h"
+#include "lib/base/error.h"
+#include "lib/os/os_child.h"
 #include "vm/core/vm_cpu.h"
 #include "vm/core/vm_msg.h"
 #include "vm/qemu/vm_image.h"
@@ -34,7 +34,7 @@ struct vm_launch {
     uint64_t nbd_bytes; /* the size of its export */
     int tap_fd; /* -1: no network card; stays the caller's */
     int lan_fd; /* likewise, of the card on the LAN */
-    uint64_t file_bytes_max; /* of a thin VM (vm/host/vm_thin.h); 0: no limit */
+    uint64_t file_bytes_max; /* of a thin VM (vm/host/space/vm_thin.h); 0: no limit */
     uid_t uid;  /* 0: our own user */
     struct ppn_request_id vmgenid; /* vm_host_launch sets it */
     /* Of an encrypted VM; vm_host_launch sets them. */
@@ -66,6 +66,9 @@ enum ppn_error vm_process_find(const struct ppn_request_id *id, const char *dire
 
 /* The last line of QEMU's own messages, without its program name; "" when there is none. */
 void vm_last_words(const char *directory, char *text, size_t capacity);
+
+/* Its absence beside a running QEMU means that QEMU was asked to quit (vm_quit.h). */
+#define VM_MONITOR_SOCKET "qmp.sock"
 
 /* A short path to a socket in the VM's directory, whatever the directory's length; good while
  * directory_fd is open. */

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 enum { STATUS_MAX = 8192 };
 

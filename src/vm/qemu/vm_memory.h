@@ -3,7 +3,6 @@
 
 /* The host's view of the memory of a QEMU process. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include "vm/qemu/vm_output.h"
 
-#include <stdbool.h>
 #include <string.h>
 
-#include "base/step.h"
-#include "os/os_child.h"
+#include "lib/base/step.h"
+#include "lib/os/os_child.h"
 
 enum { QUOTE_MAX = 160 };
 

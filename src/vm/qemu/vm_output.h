@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/error.h"
+#include "lib/base/error.h"
 
 struct os_child_config;
 

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/name.h"
-#include "os/os_file.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_launch.h"
 

@@ -8,13 +8,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/id.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/base/id.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_stream.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_qmp_internal.h"
 

@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/vm.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm.h"
 #include "vm/core/vm_report.h"
 
 enum { VM_QMP_LINE_MAX = 256 * 1024, VM_QMP_WORD_MAX = 63, VM_QMP_TEXT_MAX = 8191 };

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_linger.h"
+#include "lib/os/os_stream.h"
 #include "vm/qemu/vm_output.h"
 #include "vm/qemu/vm_qmp_internal.h"
+#include "vm/qemu/vm_qmp_linger.h"
 
 enum { FIRST_ID = 1000 }; /* above the ids that vm_qmp.c uses */
 enum { MEASURE_AFTER_MS = 250 };
@@ -137,6 +139,12 @@ void vm_qmp_execute(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qm
         timeout = ppn_ms(MEASURE_AFTER_MS);
     }
     os_timer_after(&call->timer, timeout);
+}
+
+/* QEMU reads the newline after a command only when it has run that command. */
+bool vm_qmp_linger(const struct vm_qmp *qmp)
+{
+    return !qmp->closed && os_stream_linger(qmp->stream, ppn_seconds(1));
 }
 
 void vm_qmp_watch(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qmp *qmp,

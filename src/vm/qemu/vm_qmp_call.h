@@ -13,13 +13,12 @@
  * VM_QMP_LINE_MAX long and may have any shape. It is borrowed for the call. */
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/time.h"
-#include "os/os_loop.h"
-#include "os/os_stall.h"
+#include "lib/base/error.h"
+#include "lib/base/time.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_stall.h"
 
 enum {
     VM_QMP_CALLS_MAX = 32, /* unanswered commands and watches of one connection */

@@ -3,8 +3,8 @@
 
 /* Shared by vm_qmp.c, which has the connection, and vm_qmp_call.c. */
 
-#include "base/id.h"
-#include "os/os_loop.h"
+#include "lib/base/id.h"
+#include "lib/os/os_loop.h"
 #include "vm/qemu/vm_qmp.h"
 #include "vm/qemu/vm_qmp_call.h"
 

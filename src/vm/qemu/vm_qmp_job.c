@@ -9,9 +9,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/json.h"
+#include "lib/base/name.h"
 #include "vm/qemu/vm_output.h"
 #include "vm/qemu/vm_qmp_call.h"
 
@@ -30,9 +30,8 @@ static void finish(struct vm_qmp_job *job)
     job->wait.done(job->wait.context, outcome.code ? &outcome : NULL);
 }
 
-static void on_dismissed(void *context, json_t *result, const struct ppn_failure *failure)
+static void on_dismissed(void *context, json_t *, const struct ppn_failure *failure)
 {
-    (void)result;
     (void)failure; /* the job's own outcome is what counts */
     finish(context);
 }

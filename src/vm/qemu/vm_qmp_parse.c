@@ -3,11 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/id.h"
-#include "base/json.h"
-#include "base/name.h"
+#include "lib/base/assert.h"
+#include "lib/base/id.h"
+#include "lib/base/json.h"
+#include "lib/base/name.h"
 #include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_blockstats.h"
 #include "vm/qemu/vm_qmp.h"
 
 static void copy(char *to, size_t capacity, const json_t *value)
@@ -29,19 +30,19 @@ static void parse_event(const json_t *root, const json_t *name, struct vm_qmp_me
     message->reads = strcmp(ppn_json_text(data, "operation"), "read") == 0;
 }
 
-/* One disk of query-blockstats. */
-static void parse_counters(json_t *disk, struct vm_qmp_message *message)
+static bool is_guest_disk(const char *node)
 {
-    const char *node = NULL;
-    json_int_t read = 0, written = 0;
-    if (json_unpack(disk, "{s:s, s:{s:I, s:I}}", "node-name", &node, "stats", "rd_bytes", &read,
-                    "wr_bytes", &written) != 0 ||
-        (vm_layer_of_node(node) > VM_OVERLAYS_MAX && strcmp(node, VM_NODE_CLEAR) != 0 &&
-         strcmp(node, VM_NODE_WRITE_LOG) != 0 && strncmp(node, VM_NODE_RANGE, strlen(VM_NODE_RANGE)) != 0))
-        return;
-    message->counted = true;
-    message->read_bytes += (uint64_t)read;
-    message->written_bytes += (uint64_t)written;
+    return vm_layer_of_node(node) <= VM_OVERLAYS_MAX || strcmp(node, VM_NODE_CLEAR) == 0 ||
+           strcmp(node, VM_NODE_WRITE_LOG) == 0 ||
+           strncmp(node, VM_NODE_RANGE, strlen(VM_NODE_RANGE)) == 0;
+}
+
+static void parse_counters(const json_t *reply, struct vm_qmp_message *message)
+{
+    struct vm_disk_totals totals = vm_blockstats_sum(reply, is_guest_disk);
+    message->counted = totals.known;
+    message->read_bytes = totals.read_bytes;
+    message->written_bytes = totals.written_bytes;
 }
 
 /* query-block: a list of disks, each with "io-status" where QEMU was told to stop on errors. */
@@ -53,7 +54,6 @@ static void parse_disks(const json_t *disks, struct vm_qmp_message *message)
     {
         const char *status = json_string_value(json_object_get(disk, "io-status"));
         message->disk_full |= status && !strcmp(status, "nospace");
-        parse_counters(disk, message);
     }
 }
 
@@ -72,6 +72,7 @@ static void parse_answer(const json_t *root, const json_t *value, const json_t *
     message->running = json_is_true(json_object_get(value, "running"));
     copy(message->word, sizeof(message->word), json_object_get(value, "status"));
     parse_disks(value, message);
+    parse_counters(value, message);
     copy(message->text, sizeof(message->text), value);
 }
 

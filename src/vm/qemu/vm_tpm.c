@@ -6,15 +6,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/step.h"
-#include "base/swtpm.h"
-#include "os/os_file.h"
+#include "lib/base/step.h"
+#include "lib/model/swtpm.h"
+#include "lib/os/os_file.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_output.h"
 #include "vm/secret/vm_handover.h"

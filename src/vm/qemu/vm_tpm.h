@@ -21,7 +21,7 @@
  *                      tears the file, the VM does not start, and names tpm.last
  *   the disk is full   the guest's command fails, and the old state stays */
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 
 #define VM_TPM_LAST "tpm.last"
 

@@ -8,11 +8,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/step.h"
-#include "base/swtpm.h"
-#include "base/vm_firmware_state.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
+#include "lib/base/step.h"
+#include "lib/model/swtpm.h"
+#include "lib/model/vm_firmware_state.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
 #include "vm/qemu/vm_output.h"
 #include "vm/secret/vm_handover.h"
 

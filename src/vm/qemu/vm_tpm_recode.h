@@ -4,9 +4,9 @@
 /* Encrypts or decrypts the state of a TPM. swtpm reads no state that was stored with another key or
  * with none, so one swtpm hands the state to a second one, as in a live move. */
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "encryption/keys/core/vm_key.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "pool/keys/vm_key.h"
 
 /* `from` and `to` are keys of VMs, or NULL for no encryption. Both states pass through a temporary
  * folder inside `scratch`, so pass the runtime folder, which is in memory, if there is one. The

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/ovmf.h"
-#include "base/step.h"
-#include "os/os_file.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/model/ovmf.h"
+#include "lib/os/os_file.h"
 
 /* The variables begin with the header of a firmware volume (UEFI PI specification, volume 3). While
  * OVMF compacts them, the only complete copy may be the spare one, in the second half of the

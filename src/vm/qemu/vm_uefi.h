@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The firmware files of a VM that boots by UEFI. All VMs share OVMF's code (base/ovmf.h). Each has
+/* The firmware files of a VM that boots by UEFI. All VMs share OVMF's code (lib/model/ovmf.h). Each has
  * its own variables, such as its boot entries, in its folder. `root` is a prefix for OVMF's paths,
  * so that tests can use their own files; "" is the real system. */
 
-#include "base/error.h"
-#include "base/slice.h"
-#include "base/vm_firmware_state.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm_firmware_state.h"
 
 /* Code and variables together fill one flash chip, whose layout is built into the code. */
 enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024 };

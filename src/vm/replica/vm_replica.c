@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/disk_layout.h"
-#include "base/log.h"
-#include "base/vm_fields.h"
-#include "os/os_btrfs.h"
-#include "os/os_clock.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/model/disk_layout.h"
+#include "lib/os/os_btrfs.h"
+#include "lib/os/os_clock.h"
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_own_disk.h"
+#include "vm/host/state/vm_own_disk.h"
 #include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_append.h"
 #include "vm/replica/vm_replica_apply.h"
 #include "vm/replica/vm_replica_check.h"
 #include "vm/replica/vm_replica_facts.h"
@@ -107,7 +107,10 @@ void vm_replica_discard(const struct vm_replica *replica, enum vm_replica_file f
 {
     char path[VM_PATH_MAX + 1];
     vm_replica_path(replica, file, path);
-    (void)!os_file_remove(path, NULL);
+    if (file == VM_REPLICA_INCREMENT)
+        vm_replica_remove_increment(replica->script.directory);
+    else
+        (void)!os_file_remove(path, NULL);
 }
 
 /* ---- the queue of requests ---- */
@@ -226,6 +229,12 @@ void vm_replica_apply(struct vm_replica *replica, const struct vm_replica_increm
                                               .context = context});
 }
 
+void vm_replica_begin_append(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica, &(struct vm_replica_request){
+                     .steps = vm_replica_beginning_append, .done = done, .context = context});
+}
+
 void vm_replica_offer_checksums(struct vm_replica *replica, vm_done_fn *done, void *context)
 {
     ask(replica, &(struct vm_replica_request){
@@ -275,6 +284,14 @@ void vm_replica_trash_points(struct vm_replica *replica, vm_done_fn *done, void 
 {
     ask(replica, &(struct vm_replica_request){
                      .steps = vm_replica_trashing_points, .done = done, .context = context});
+}
+
+void vm_replica_save_state(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica,
+        &(struct vm_replica_request){
+            .steps = vm_replica_saving_state, .from_log = true, .done = done, .context = context});
+    vm_replica_log_stop(replica);
 }
 
 void vm_replica_pin(struct vm_replica *replica, vm_done_fn *done, void *context)
@@ -468,9 +485,8 @@ static void sync_root(void *root)
     (void)!os_directory_sync(root, NULL);
 }
 
-static void on_root_synced(void *root, bool cancelled)
+static void on_root_synced(void *root, [[maybe_unused]] bool cancelled)
 {
-    (void)cancelled;
     free(root);
 }
 
@@ -605,6 +621,8 @@ static void restore(struct vm_replica *replica)
     replica->saved_unix_ms = replica->facts.origin.data_unix_ms;
     if (replica->known == VM_REPLICA_GOOD)
         read_redo_log(replica);
+    /* No stamp shows whether another program has changed a disk that has a tail. */
+    replica->facts.replayed |= replica->facts.tail_offset > 0;
     (void)work_now(replica, vm_replica_work_read_stamp, &job, NULL);
     replica->used_bytes = job.used_bytes;
     replica->log.bytes = job.log_bytes;

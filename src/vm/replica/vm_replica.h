@@ -20,7 +20,8 @@
  * - A PARTIAL replica equals that disk below `filled_bytes`, and has only the base image above that
  *   offset.
  * - An increment is checked completely before a single write makes it the journal. Until that write
- *   the old state is untouched. After it, the new state can always be built from the journal.
+ *   the old state is untouched. After it, the new state can always be built from the journal. Only
+ *   the new range of a slice bypasses the journal (vm_replica_append.h).
  * - A point identifies exactly one content. So a damaged replica gets a new point that no source
  *   has.
  * - An encrypted replica never becomes unencrypted. An unencrypted one becomes encrypted only by a
@@ -123,6 +124,10 @@ void vm_replica_path(const struct vm_replica *replica, enum vm_replica_file file
 /* Deletes a received file that will not be applied. vm_replicas_open deletes all of them. */
 void vm_replica_discard(const struct vm_replica *replica, enum vm_replica_file file);
 
+/* Prepares a PARTIAL replica for a slice whose new range goes straight into its disk
+ * (vm_replica_append.h). BUSY means that the replica does not allow that. */
+void vm_replica_begin_append(struct vm_replica *replica, vm_done_fn *done, void *context);
+
 /* Applies an increment durably. The base image must be here. After a failure the status has either
  * the old point or the new one. STALE means that the increment has a lower epoch. CONFLICT means
  * that it does not fit the replica's point or state, or that the replica is promoted. INVALID means
@@ -175,6 +180,8 @@ bool vm_replica_remove_recovery_point(struct vm_replica *replica, const struct p
  * be repeated. */
 void vm_replica_share_recovery_points(struct vm_replica *replica, vm_done_fn *done, void *context);
 
+/* Makes the current state, with the write log, an ordinary recovery point. It may be repeated. */
+void vm_replica_save_state(struct vm_replica *replica, vm_done_fn *done, void *context);
 /* Pins the current state (vm_replica_pin.h). */
 void vm_replica_pin(struct vm_replica *replica, vm_done_fn *done, void *context);
 

@@ -2,14 +2,14 @@
 /* Applies an increment: checks it, records it as the journal, and then replays the journal. */
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/number.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
-#include "os/os_clock.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/model/disk.h"
+#include "lib/model/vm_fields.h"
+#include "lib/os/os_clock.h"
+#include "vm/replica/vm_replica_append.h"
 #include "vm/replica/vm_replica_apply.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_recovery.h"
@@ -64,6 +64,8 @@ static const char *why_inapplicable(const struct vm_replica *replica,
     if (increment->filled_bytes > 0 &&
         (replica->facts.filled_bytes == 0 || increment->filled_bytes < replica->facts.filled_bytes))
         return "leaves out a part of the replica";
+    if (increment->has_tail && (!replica->appending || !vm_replica_can_append(replica)))
+        return "has lost its new range";
     if (replica->facts.damage[0] &&
         (increment->kind != VM_REPLICA_APPLY_RESYNC || !replica->offered))
         return "cannot repair a damaged replica";
@@ -85,6 +87,16 @@ static void check_fit(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_STALE, "the replica is from a later owner of the VM");
     else if (problem)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the increment %s", problem);
+}
+
+/* qemu-img would put new clusters into a tail, and trimming it later would lose them. */
+static void drop_unused_tail(struct vm_script *script)
+{
+    if (increment_of(script)->has_tail)
+        return;
+
+    vm_replica_end_append(script->owner);
+    vm_replica_step_trim(script);
 }
 
 /* Finishes the previous journal. Only a full increment may drop a damaged journal instead. */
@@ -247,6 +259,10 @@ static void sum(struct vm_script *script)
                                            increment_of(script)->defers_checksums ? UINT64_MAX : 0};
     struct vm_checksums_config changes = {.top_only = true,
                                           .incomplete = replica->facts.checksums_missing};
+    char known[VM_PATH_MAX + 1];
+
+    vm_replica_file(script->directory, VM_REPLICA_IN_LIST, known);
+    full.known = changes.known = increment_of(script)->has_checksums ? known : NULL;
     vm_replica_run_checksums(script, &chain, is_full(script) ? NULL : VM_REPLICA_TABLE,
                              VM_REPLICA_NEXT_LIST, is_full(script) ? full : changes);
 }
@@ -279,7 +295,7 @@ static bool fits_redo_log(const struct vm_script *script)
     const struct vm_replica_increment *increment = increment_of(script);
 
     return increment->kind == VM_REPLICA_APPLY_CHANGES && increment->has_disk &&
-           !increment->has_pack && !replica->requests[0].from_log &&
+           !increment->has_pack && !increment->has_tail && !replica->requests[0].from_log &&
            !replica->facts.checksums_missing &&
            replica->received->disk_bytes == replica->facts.disk_bytes &&
            replica->received->journal_bytes <= VM_REDO_INCREMENT_MAX;
@@ -387,6 +403,8 @@ static void open_journal(struct vm_script *script)
     facts->filled_bytes = increment_of(script)->filled_bytes;
     facts->damage[0] = 0;
     facts->checksums_given_up = facts->promoting = false;
+    if (increment_of(script)->has_tail) /* next.sums has those that the link cleared */
+        facts->checksums_missing = false;
     if (increment_of(script)->has_pack) {
         replica->record = replica->received->record;
         replica->has_record = true;
@@ -431,6 +449,7 @@ static void conclude(struct vm_script *script)
 
 vm_script_step *const vm_replica_applying[] = {vm_replica_step_check_stamp,
                                                check_fit,
+                                               drop_unused_tail,
                                                finish_last,
                                                vm_replica_step_save,
                                                receive,
@@ -440,6 +459,7 @@ vm_script_step *const vm_replica_applying[] = {vm_replica_step_check_stamp,
                                                sync_files,
                                                check_space,
                                                keep_old_state,
+                                               vm_replica_step_link,
                                                open_journal,
                                                finish_if_small,
                                                vm_replica_step_finish,

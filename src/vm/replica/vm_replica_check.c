@@ -5,9 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/step.h"
-#include "os/os_clock.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/os/os_clock.h"
+#include "vm/replica/vm_replica_append.h"
 #include "vm/replica/vm_replica_check.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_recovery.h"
@@ -298,6 +299,7 @@ static void save_time(struct vm_script *script)
 }
 
 vm_script_step *const vm_replica_maintaining[] = {vm_replica_step_check_stamp,
+                                                  vm_replica_step_trim,
                                                   retry_journal,
                                                   vm_replica_step_expire_recovery_points,
                                                   scrub,

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/json/vm_json.h"
 
 #define FACT(member, key, type) PPN_FIELD(struct vm_replica_facts, member, key, type)
@@ -29,6 +29,7 @@ static const struct ppn_field rows[] = {
     {FACT(pack_hash, "pack_hash", BYTES), .flags = STORED},
     {FACT(disk_bytes, "disk_bytes", NUMBER), .flags = STORED, .max = IMAGE_VIRTUAL_MAX},
     {FACT(filled_bytes, "filled_bytes", NUMBER), .flags = RARE, .max = IMAGE_VIRTUAL_MAX},
+    {FACT(tail_offset, "tail_offset", NUMBER), .flags = RARE, .max = INT64_MAX},
     {FACT(journal, "journal", WORD), .flags = STORED, .max = VM_JOURNAL_SNAPSHOTS,
      .words = journals},
     {FACT(stamp, "stamp", BYTES), .flags = STORED},
@@ -112,13 +113,11 @@ char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_rep
     bool has_new_key = facts->filled_bytes > 0 || facts->checksums_missing ||
                        facts->has_snapshots || facts->journal == VM_JOURNAL_SNAPSHOTS;
     int version = has_new_key ? VM_REPLICA_FACTS_VERSION : 1;
-    json_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
+    json_auto_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
     bool complete = root && vm_json_store(&fields, facts, root) &&
                     store_points(&facts->points, root) && checksum(root, sum) &&
                     json_object_set_new(root, checksum_key(root), json_string(sum)) == 0;
-    char *text = complete ? json_dumps(root, JSON_INDENT(2)) : NULL;
-    json_decref(root);
-    return text;
+    return complete ? json_dumps(root, JSON_INDENT(2)) : NULL;
 }
 
 static bool read_root(json_t *root, const struct ppn_request_id *id, struct vm_replica_facts *facts)

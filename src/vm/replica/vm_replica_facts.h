@@ -16,7 +16,8 @@ enum vm_journal {
     VM_JOURNAL_COMMIT,  /* commit next.qcow2 and merge next.sums */
     VM_JOURNAL_SHRINK,  /* the same, but the disk becomes smaller */
     VM_JOURNAL_REPLACE, /* rename next.qcow2, and make the table from next.sums */
-    /* use no next.* file, but restore the active state (vm_replica_snapshots.h) */
+    /* use no next.* file, but repair the reference counts, and restore the active state if a snapshot
+     * has it (vm_replica_snapshots.h, vm_replica_append.h) */
     VM_JOURNAL_SNAPSHOTS
 };
 
@@ -27,6 +28,7 @@ struct vm_replica_facts {
     uint64_t disk_bytes;
     /* how far the slices of a first increment reach; 0 once it is complete */
     uint64_t filled_bytes;
+    uint64_t tail_offset; /* unless 0, disk.qcow2 has a tail from here on (vm_replica_append.h) */
     enum vm_journal journal;
     uint8_t stamp[8];         /* a hash of the sizes and times of its files and its base image */
     int64_t scrubbed_unix_ms; /* 0 if no full scrub has run since another program changed a file */

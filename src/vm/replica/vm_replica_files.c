@@ -10,12 +10,12 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/hash.h"
-#include "image/image_qcow2_decode.h"
-#include "os/os_btrfs.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
+#include "lib/image/image_qcow2_decode.h"
+#include "lib/os/os_btrfs.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_files.h"
@@ -28,26 +28,22 @@
 /* A qcow2 file is at most this much larger than its disk. */
 enum { TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 * 1024 * 1024 };
 
-struct path {
-    char text[VM_PATH_MAX + 1];
-};
-
 void vm_replica_file(const char *directory, const char *name, char path[static VM_PATH_MAX + 1])
 {
     enum ppn_error error = os_path_join(path, VM_PATH_MAX + 1, directory, name);
     PPN_ASSERT(!error);
 }
 
-static struct path path_in(const char *directory, const char *name)
+struct vm_replica_path vm_replica_path_in(const char *directory, const char *name)
 {
-    struct path path;
+    struct vm_replica_path path;
     vm_replica_file(directory, name, path.text);
     return path;
 }
 
-static struct path own(const struct vm_work *work, const char *name)
+static struct vm_replica_path own(const struct vm_work *work, const char *name)
 {
-    return path_in(work->directory, name);
+    return vm_replica_path_in(work->directory, name);
 }
 
 static struct vm_replica_job *job_of(const struct vm_work *work)
@@ -92,11 +88,12 @@ static bool copies_on_write(const char *file)
 enum ppn_error vm_replica_work_read_stamp(struct vm_work *work)
 {
     struct vm_replica_job *job = job_of(work);
-    struct path disk = own(work, VM_REPLICA_DISK);
+    struct vm_replica_path disk = own(work, VM_REPLICA_DISK);
     struct stat file = about(disk.text);
     if (job->facts.trash_links > 0) /* emptying the trash changes the ctime */
         file.st_ctim = file.st_mtim;
-    uint64_t stamp = add_to_stamp(add_to_stamp(0, file), about(job->base));
+    uint64_t stamp = job->facts.tail_offset > 0 ? 0 : add_to_stamp(0, file); /* a tail grows */
+    stamp = add_to_stamp(stamp, about(job->base));
     if (!job->facts.checksums_missing) /* an incomplete table is extended without a journal */
         stamp = add_to_stamp(stamp, about(own(work, VM_REPLICA_TABLE).text));
     stamp = add_to_stamp(stamp, about(own(work, VM_REPLICA_OWN_PACK).text));
@@ -108,7 +105,8 @@ enum ppn_error vm_replica_work_read_stamp(struct vm_work *work)
     job->log_bytes = (uint64_t)about(own(work, VM_REPLICA_LOG).text).st_blocks * 512;
     vm_trash_links_of(job->vms_root, disk.text, &job->trash);
     job->shared = job->trash.other_names > 1;
-    job->is_vm = vm_replica_same_file(disk.text, path_in(job->vm_directory, VM_REPLICA_DISK).text);
+    job->is_vm = vm_replica_same_file(disk.text,
+                                      vm_replica_path_in(job->vm_directory, VM_REPLICA_DISK).text);
     job->snapshots = job->facts.has_snapshots ? vm_replica_listed_snapshots(work->directory)
                                               : (struct vm_snapshot_ids){0};
     job->copies_on_write = copies_on_write(disk.text);
@@ -341,7 +339,8 @@ enum ppn_error vm_replica_work_recover(struct vm_work *work)
 
 static enum ppn_error merge_checksums(struct vm_work *work, bool from_scratch)
 {
-    struct path table = own(work, VM_REPLICA_TABLE), list = own(work, VM_REPLICA_NEXT_LIST);
+    struct vm_replica_path table = own(work, VM_REPLICA_TABLE),
+                           list = own(work, VM_REPLICA_NEXT_LIST);
     struct vm_checksums_merging merging = {.table = table.text,
                                            .list = list.text,
                                            .block_bits = VM_REPLICA_BLOCK_BITS,
@@ -376,13 +375,13 @@ static enum ppn_error set_plain_aside(struct vm_work *work)
     static const char *const names[] = {VM_REPLICA_DISK, VM_REPLICA_TABLE,     VM_REPLICA_OWN_PACK,
                                         VM_REPLICA_LOG,  VM_REPLICA_OLD_TABLE, VM_REPLICA_OLD_PACK,
                                         VM_REPLICA_REDO};
-    struct path folder = own(work, "plain"), aside;
+    struct vm_replica_path folder = own(work, "plain"), aside;
     bool due = os_file_exists(own(work, VM_REPLICA_DISK).text) && brings_new_key(work);
     if (!due && !os_file_exists(folder.text))
         return PPN_OK;
     enum ppn_error error = os_directory_make(folder.text, 0700, &work->failure);
     for (size_t i = 0; !error && i < sizeof(names) / sizeof(names[0]); i++)
-        if (rename(own(work, names[i]).text, path_in(folder.text, names[i]).text) != 0 &&
+        if (rename(own(work, names[i]).text, vm_replica_path_in(folder.text, names[i]).text) != 0 &&
             errno != ENOENT)
             error = fail_file(work, names[i]);
     if (!error)
@@ -400,7 +399,8 @@ static enum ppn_error replace_disk(struct vm_work *work)
         return PPN_OK;
     /* Remove the old name of an adopted disk now. Removing it later would change the stamp, which
      * would look like damage. */
-    struct path old = path_in(job_of(work)->outgoing_directory, VM_REPLICA_DISK);
+    struct vm_replica_path old =
+        vm_replica_path_in(job_of(work)->outgoing_directory, VM_REPLICA_DISK);
     if (vm_replica_same_file(old.text, own(work, VM_REPLICA_NEXT_DISK).text) &&
         unlink(old.text) != 0)
         return fail_file(work, old.text);
@@ -448,12 +448,20 @@ enum ppn_error vm_replica_work_finish_record(struct vm_work *work)
     return error ? error : vm_redo_mark(work->directory, job_of(work), &work->failure);
 }
 
+void vm_replica_remove_increment(const char *directory)
+{
+    static const char *const names[] = {VM_REPLICA_IN_DISK, VM_REPLICA_IN_LIST, VM_REPLICA_IN_MAP};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        (void)!os_file_remove(vm_replica_path_in(directory, names[i]).text, NULL);
+}
+
 enum ppn_error vm_replica_work_tidy(struct vm_work *work)
 {
     const struct vm_replica_job *job = job_of(work);
     (void)!os_file_remove(own(work, VM_REPLICA_LOG_DISK).text, NULL);
     if (job->has_disk && !job->from_log)
-        (void)!os_file_remove(own(work, VM_REPLICA_IN_DISK).text, NULL);
+        vm_replica_remove_increment(work->directory);
     if (job->has_pack)
         (void)!os_file_remove(own(work, VM_REPLICA_IN_PACK).text, NULL);
     if (job->facts.journal == VM_JOURNAL_NONE)
@@ -478,14 +486,15 @@ enum ppn_error vm_replica_work_extend_table(struct vm_work *work)
 
 static enum ppn_error give(struct vm_work *work, const char *name, struct ppn_slice bytes)
 {
-    return os_file_replace(path_in(job_of(work)->arrival_directory, name).text, bytes, 0600,
-                           &work->failure);
+    return os_file_replace(vm_replica_path_in(job_of(work)->arrival_directory, name).text, bytes,
+                           0600, &work->failure);
 }
 
 enum ppn_error vm_replica_work_share(struct vm_work *work)
 {
-    struct path disk = own(work, VM_REPLICA_DISK);
-    struct path shared = path_in(job_of(work)->arrival_directory, VM_REPLICA_DISK);
+    struct vm_replica_path disk = own(work, VM_REPLICA_DISK);
+    struct vm_replica_path shared =
+        vm_replica_path_in(job_of(work)->arrival_directory, VM_REPLICA_DISK);
     struct vm_replica_pack pack;
     uint8_t *bytes = NULL;
     enum ppn_error error = read_pack(work, VM_REPLICA_OWN_PACK, &bytes, &pack);

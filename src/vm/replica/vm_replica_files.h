@@ -6,9 +6,16 @@
 
 #include "vm/replica/vm_replica_job.h"
 
+struct vm_replica_path {
+    char text[VM_PATH_MAX + 1];
+};
+
 /* Joins the two names. The directory is known to be short enough for every file name. */
 void vm_replica_file(const char *directory, const char *name, char path[static VM_PATH_MAX + 1]);
+struct vm_replica_path vm_replica_path_in(const char *directory, const char *name);
 bool vm_replica_same_file(const char *a, const char *b);
+/* Deletes in.qcow2 and the files that describe it. */
+void vm_replica_remove_increment(const char *directory);
 
 /* Inspects the files, and fills the job's fields from `stamp` to `space`. It never fails. */
 enum ppn_error vm_replica_work_read_stamp(struct vm_work *work);

@@ -3,10 +3,9 @@
 
 /* The names of a replica's files, and the input and results of a blocking operation on them. */
 
-#include "base/disk.h"
-#include "os/os_file.h"
-#include "vm/host/vm_scope.h"
-#include "vm/host/vm_trash_link.h"
+#include "lib/model/disk.h"
+#include "vm/host/state/vm_scope.h"
+#include "vm/host/state/vm_trash_link.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_redo_format.h"
 
@@ -15,6 +14,8 @@
 #define VM_REPLICA_TABLE     "sums"
 #define VM_REPLICA_OWN_PACK  "pack"
 #define VM_REPLICA_IN_DISK   "in.qcow2"
+#define VM_REPLICA_IN_LIST   "in.sums"
+#define VM_REPLICA_IN_MAP    "in.map"
 #define VM_REPLICA_IN_PACK   "in.pack"
 #define VM_REPLICA_NEXT_DISK "next.qcow2"
 #define VM_REPLICA_NEXT_LIST "next.sums"

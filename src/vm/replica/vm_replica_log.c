@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/vm_sync.h"
+#include "lib/base/log.h"
+#include "lib/model/vm_sync.h"
 #include "vm/job/vm_helper.h"
 #include "vm/replica/vm_replica_apply.h"
 #include "vm/replica/vm_replica_files.h"
@@ -98,11 +98,10 @@ static bool replay_is_asked(const struct vm_replica *replica)
 /* ---- receiving ---- */
 
 static void on_received(void *context, const void *bytes, const struct ppn_failure *failed,
-                        const char *words)
+                        const char *)
 {
     struct vm_replica *replica = context;
     struct ppn_failure space_failure = {0};
-    (void)words;
     failed = take_answer(replica, bytes, failed, &space_failure);
     vm_replica_log_review(replica);
     if (replica->log.done)
@@ -169,10 +168,9 @@ static bool is_scanned(const struct vm_replica *replica)
 }
 
 static void on_scanned(void *context, const void *bytes, const struct ppn_failure *failed,
-                       const char *words)
+                       const char *)
 {
     struct vm_replica *replica = context;
-    (void)words;
     (void)take_answer(replica, bytes, failed, &(struct ppn_failure){0});
     replica->log.answered = true;
     vm_replica_log_review(replica);
@@ -237,11 +235,10 @@ static void need_log(struct vm_script *script)
 }
 
 static void on_built(void *context, const void *bytes, const struct ppn_failure *failed,
-                     const char *words)
+                     const char *)
 {
     struct vm_replica *replica = context;
     struct ppn_failure space_failure = {0};
-    (void)words;
     failed = take_answer(replica, bytes, failed, &space_failure);
     replica->log.answered = !failed;
     vm_script_resume(&replica->script, failed);

@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: ISC
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_folder.h"
+#include "vm/host/state/vm_file.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/job/vm_img_bitmaps.h"
 #include "vm/migrate/vm_departure.h"
-#include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_move.h"
 #include "vm/replica/vm_replica_private.h"

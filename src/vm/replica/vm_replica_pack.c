@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 
 static const char magic[] = "ppn-pack-1\n";
 

@@ -4,8 +4,8 @@
 /* Reads what a VM needs besides its disk from a pack (vm_pack.h) in memory: the record, the seed
  * and the firmware state. Other files are skipped, so the result names no snapshot. Pure. */
 
-#include "base/slice.h"
-#include "base/vm_firmware_state.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm_firmware_state.h"
 #include "vm/core/vm_msg.h"
 
 enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };

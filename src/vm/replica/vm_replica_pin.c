@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 
 #include "vm/replica/vm_replica_pin.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "vm/arrival/vm_verify.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_log.h"
 #include "vm/replica/vm_replica_recovery.h"
@@ -145,6 +145,18 @@ static void clear_generation(struct vm_script *script)
     replica->facts.origin.branch = replica->facts.origin.generation = 0;
     replica->unsaved = true;
 }
+
+static void create_unpinned_point(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->blame = VM_BLAME_NOTHING;
+    if (!vm_replica_present_point(replica))
+        vm_replica_step_create_recovery_point(script);
+}
+
+vm_script_step *const vm_replica_saving_state[] = {
+    vm_replica_step_check_stamp, check_replica,         replay_log, fail_if_temporary,
+    vm_replica_step_finish,      create_unpinned_point, NULL};
 
 vm_script_step *const vm_replica_pinning[] = {vm_replica_step_check_stamp,
                                               check_replica,

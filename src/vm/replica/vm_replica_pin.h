@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Pins the state of a replica that is newer than its VM's disk (replica/core/replica_timeline.h).
+/* Pins the state of a replica that is newer than its VM's disk (vm/replica/core/replica_timeline.h).
  * The state becomes a recovery point, and gets an entry in the trash that does not expire. The
- * entry's hard link keeps the data whatever happens to the replica (vm/host/vm_trash_link.h).
+ * entry's hard link keeps the data whatever happens to the replica (vm/host/state/vm_trash_link.h).
  *
  *   replay the write log -> create the point -> create its entry -> clear the replica's generation
  *
@@ -37,3 +37,4 @@ void vm_trash_sanitize(struct vm_host *host, const struct ppn_request_id *entry,
 /* ---- private to this folder ---- */
 
 extern vm_script_step *const vm_replica_pinning[];
+extern vm_script_step *const vm_replica_saving_state[];

@@ -4,10 +4,11 @@
 /* The structs that only src/vm/replica uses. `facts` is changed in memory first, and
  * vm_replica_step_save then stores it. */
 
-#include "base/retry.h"
+#include "lib/base/retry.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_job.h"
 #include "vm/scrub/vm_scrub_pace.h"
+#include "vm/stream/vm_stream_job.h"
 #include "vm/write_log/store/log_store.h"
 
 /* What a caller has asked for. */
@@ -81,6 +82,7 @@ struct vm_replica {
     bool offered;
     bool told_damaged; /* whether it was damaged at the last call of the hook `changed` */
     bool distrusted;   /* another program has changed its disk since that hook was called */
+    bool appending;    /* a stream may be using the tail */
     bool placing;      /* a callback from the arrival is pending */
     struct ppn_instant checked_until, sampled_until, retry_at;
     struct ppn_instant rescrub_at;     /* when facts.replayed starts a scrub */
@@ -101,6 +103,8 @@ struct vm_replica {
     struct vm_checksums_result hashed;
     struct vm_scrub_slice slice;
     struct vm_replica_job *received;
+    struct vm_stream_job linker;
+    struct vm_stream_tail tail; /* the one that is being linked */
 };
 
 struct vm_replicas {

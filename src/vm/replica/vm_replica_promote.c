@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/replica/vm_replica_check.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_promote.h"

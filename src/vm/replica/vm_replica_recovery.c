@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: ISC
 
 #include "vm/replica/vm_replica_recovery.h"
-#include "base/disk.h"
-#include "base/log.h"
-#include "base/step.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
 #include "vm/replica/vm_replica_files.h"
-#include "vm/replica/vm_replica_recovery_files.h"
 #include "vm/replica/vm_replica_snapshots.h"
 #include "vm/replica/vm_replica_steps.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "vm/host/vm_folder.h"
+#include "lib/base/assert.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_recovery_files.h"
 #include "vm/replica/vm_replica_snapshots_list.h"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_sparse.h"
+#include "lib/os/os_sparse.h"
 
 /* The mark has its own page, so that writing it cannot tear the record. */
 enum { SLOTS = 2, SLOT_BYTES = VM_REDO_PAGE + VM_REDO_RECORD_MAX };

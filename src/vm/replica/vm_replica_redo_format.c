@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/hash.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 
 static const char magic[] = "ppn-redo";
 

@@ -4,7 +4,7 @@
 /* Encodes and parses the records of the redo log (vm_replica_redo.h). The format is in
  * docs/internals/replicas.md. Pure. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/increment/vm_checksums.h"
 
 enum {

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Turns this machine's disk from an earlier epoch of a VM into that VM's replica, without copying
- * it. This is called seeding. The disk's last state stays in the trash (vm/host/vm_trash_link.h),
+ * it. This is called seeding. The disk's last state stays in the trash (vm/host/state/vm_trash_link.h),
  * and is also a recovery point. The replica is PARTIAL until a resync has sent the differences.
  *
  *   check -> take the snapshot -> rename the disk -> link it -> apply it as a full increment

@@ -9,10 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "os/os_delete.h"
-#include "os/os_random.h"
-#include "os/os_worker.h"
+#include "lib/base/log.h"
+#include "lib/os/os_random.h"
+#include "lib/os/os_worker.h"
 #include "vm/disk/vm_overwrite.h"
 #include "vm/replica/vm_replica_private.h"
 #include "vm/replica/vm_replica_shred.h"

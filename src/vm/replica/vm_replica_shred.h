@@ -4,7 +4,7 @@
 /* Overwrites the unencrypted replica of a VM that has since been encrypted. The files wait in a
  * folder beside the replicas, so that the work continues after a restart. */
 
-#include "base/error.h"
+#include "lib/base/error.h"
 #include "vm/qemu/vm_image.h"
 
 struct vm_replicas;

@@ -6,14 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/json.h"
-#include "os/os_random.h"
-#include "vm/json/vm_json.h"
+#include "lib/base/json.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_random.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_recovery_files.h"
 #include "vm/replica/vm_replica_snapshots.h"
-#include "vm/replica/vm_replica_snapshots_list.h"
 #include "vm/replica/vm_replica_space.h"
 #include "vm/replica/vm_replica_steps.h"
 #include "vm/replica/vm_replica_trash.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_sparse.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_sparse.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_snapshots_list.h"
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: ISC
 
 #include "vm/replica/vm_replica_space.h"
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "base/thin.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/number.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/thin.h"
+#include "vm/host/instance/vm_instance.h"
 #include "vm/replica/vm_replica_steps.h"
 
 void vm_replica_expect_data(struct vm_replica *replica, uint64_t data_bytes)

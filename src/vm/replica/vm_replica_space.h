@@ -2,9 +2,9 @@
 #pragma once
 
 /* Computes the disk space that replicas reserve. A thin replica reserves its data plus headroom
- * (base/thin.h). */
+ * (lib/model/thin.h). */
 
-#include "os/os_space.h"
+#include "lib/os/os_space.h"
 #include "vm/replica/vm_replica_types.h"
 
 /* Records what the source has said about the disk, once the replica has been admitted. */

@@ -7,15 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "base/step.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
 #include "vm/arrival/vm_arrival_internal.h"
-#include "vm/host/vm_shared.h"
-#include "vm/json/vm_json.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/migrate/vm_departure.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_shred.h"
@@ -184,7 +182,8 @@ static void compare_stamp(struct vm_script *script)
     struct vm_replica *replica = script->owner;
     const uint8_t *stamp = vm_replica_found(script)->stamp;
     const struct vm_replica_disk_version *version = &vm_replica_found(script)->version;
-    bool is_written = has_known_disk(replica) && replica->version.inode == version->inode &&
+    bool is_written = has_known_disk(replica) && replica->facts.tail_offset == 0 &&
+                      replica->version.inode == version->inode &&
                       memcmp(&replica->version, version, sizeof(*version)) != 0;
 
     keep_stamp(script);
@@ -335,6 +334,15 @@ void vm_replica_try_open(struct vm_script *script, const struct vm_replica_chain
     read_with(script, chain, arguments, 0);
 }
 
+void vm_replica_step_await_stream(struct vm_script *script)
+{
+    char disk[VM_PATH_MAX + 1];
+
+    vm_replica_file(script->directory, VM_REPLICA_DISK, disk);
+    if (vm_stream_is_writing(disk))
+        vm_script_wait(script, "an earlier transfer is still writing to the replica's disk");
+}
+
 /* ---- snapshots ---- */
 
 struct vm_replica_tag vm_replica_tag(const struct ppn_request_id *id, bool temporary)
@@ -446,7 +454,8 @@ void vm_replica_step_commit(struct vm_script *script)
 
 static void change_disk(struct vm_script *script)
 {
-    static vm_script_step *const recover[] = {repair, vm_replica_step_info, revert_if_kept, NULL};
+    static vm_script_step *const recover[] = {vm_replica_step_await_stream, repair,
+                                              vm_replica_step_info, revert_if_kept, NULL};
     const struct vm_replica *replica = script->owner;
     if (replica->facts.journal == VM_JOURNAL_COMMIT || replica->facts.journal == VM_JOURNAL_SHRINK)
         vm_replica_step_commit(script);

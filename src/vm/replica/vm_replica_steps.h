@@ -55,6 +55,8 @@ void vm_replica_set_damage(struct vm_replica *replica, const char *text);
 
 void vm_replica_step_check_stamp(struct vm_script *script);
 void vm_replica_step_save(struct vm_script *script);
+/* Waits until no ppn-stream that was killed can write to the disk any more. */
+void vm_replica_step_await_stream(struct vm_script *script);
 /* Replays the journal, if there is one. */
 void vm_replica_step_finish(struct vm_script *script);
 /* Stores and applies a new `commit` journal through the redo log. If the log cannot take it, the

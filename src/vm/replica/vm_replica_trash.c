@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* Moves states that a replica is about to lose into the trash. Each becomes an entry that shares the
- * replica's disk file (vm/host/vm_trash_link.h), and has no network, like a disk that was set aside.
+ * replica's disk file (vm/host/state/vm_trash_link.h), and has no network, like a disk that was set aside.
  *
  * The entry's record is written last, and the daemon removes a folder without one when it starts. A
  * state that already has an entry is skipped, so these steps can be repeated after a crash. */
@@ -10,16 +10,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/disk_layout.h"
-#include "base/log.h"
-#include "base/selftest_id.h"
-#include "base/step.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
-#include "vm/host/vm_aside.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_instance.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/selftest_id.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
+#include "vm/host/control/vm_aside.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_file.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_recovery_files.h"

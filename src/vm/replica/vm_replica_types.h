@@ -10,10 +10,11 @@
 enum {
     VM_REPLICAS_MAX = 512,
     VM_REPLICA_STEPS_MAX = 8,
-    VM_REPLICA_BLOCK_BITS = 16,          /* of the table of checksums (vm_checksums.h) */
-    VM_REPLICA_TIME_WRITE_S = 24 * 3600, /* replica/target_times.h stores the time more often */
-    VM_REPLICA_STAT_S = 10,              /* between checks of the files' sizes and times */
-    VM_REPLICA_SCRUB_S = 7 * 24 * 3600,  /* a scrub compares all checksums this often */
+    VM_REPLICA_BLOCK_BITS = 16, /* of the table of checksums (vm_checksums.h) */
+    VM_REPLICA_TIME_WRITE_S =
+        24 * 3600,          /* services/replica/target_times.h stores the time more often */
+    VM_REPLICA_STAT_S = 10, /* between checks of the files' sizes and times */
+    VM_REPLICA_SCRUB_S = 7 * 24 * 3600, /* a scrub compares all checksums this often */
     /* a start runs a full scrub if the last one is this old */
     VM_REPLICA_OVERDUE_S = 3 * VM_REPLICA_SCRUB_S,
     /* otherwise a start compares checksums for this long */
@@ -70,6 +71,8 @@ struct vm_replica_increment {
     bool has_snapshots;
     bool is_seed;          /* with FULL: see vm_replica_seed.h */
     bool defers_checksums; /* with FULL: the data is not read now, but by a scrub that follows */
+    bool has_checksums;    /* ppn-stream has listed those of the fresh part (vm_stream_job.h) */
+    bool has_tail;         /* it has also appended that part to the disk (vm_replica_append.h) */
     bool keeps_recovery_point; /* with RESYNC: see vm_replica_recovery.h */
     /* Lets the caller refuse the record in a pack. If NULL, any valid record of this VM passes. */
     enum ppn_error (*admit)(void *context, const struct vm_record *record,
@@ -104,7 +107,8 @@ struct vm_arriving_snapshot {
 
 struct vm_replica_snapshot_update {
     struct vm_snapshot_ids wanted; /* the VM's snapshots; all others are deleted */
-    struct ppn_request_id lineage; /* the source's lineage (replica/sender_snapshots.h), or zeros */
+    struct ppn_request_id
+        lineage; /* the source's lineage (services/replica/sender_snapshots.h), or zeros */
     /* Whether VM_REPLICA_SNAPSHOT_SLICE is the next slice of the arriving snapshot. It must follow
      * an update that succeeded. The firmware state must be in the folder before the last one. */
     bool has_slice;

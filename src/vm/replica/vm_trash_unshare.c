@@ -8,18 +8,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/json.h"
-#include "base/number.h"
-#include "base/space.h"
-#include "base/step.h"
-#include "os/os_delete.h"
-#include "vm/host/vm_aside.h"
-#include "vm/host/vm_damage.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_shared.h"
-#include "vm/host/vm_space_watch.h"
-#include "vm/host/vm_thin.h"
+#include "lib/base/json.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/model/disk.h"
+#include "lib/model/space.h"
+#include "lib/os/os_delete.h"
+#include "vm/host/control/vm_aside.h"
+#include "vm/host/damage/vm_damage.h"
+#include "vm/host/space/vm_space_watch.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/job/vm_img_bitmaps.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_files.h"
@@ -47,17 +46,6 @@ struct vm_unsharing {
     struct vm_space_watch watch;
 };
 
-struct path {
-    char text[VM_PATH_MAX + 1];
-};
-
-static struct path path_in(const char *directory, const char *name)
-{
-    struct path path;
-    vm_replica_file(directory, name, path.text);
-    return path;
-}
-
 static uint64_t used_bytes(const char *path)
 {
     struct stat file;
@@ -82,7 +70,7 @@ static enum ppn_error sync_and_install(struct vm_work *work, const char *path)
 {
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     bool placed = fd >= 0 && fsync(fd) == 0 &&
-                  rename(path, path_in(work->directory, VM_REPLICA_DISK).text) == 0;
+                  rename(path, vm_replica_path_in(work->directory, VM_REPLICA_DISK).text) == 0;
     enum ppn_error error = placed ? PPN_OK : os_fail(&work->failure, "%s", path);
 
     os_close(&fd);
@@ -143,7 +131,7 @@ static void take_file(struct vm_script *script)
 
 static void describe(struct vm_script *script)
 {
-    run_img(script, path_in(script->directory, VM_REPLICA_DISK).text,
+    run_img(script, vm_replica_path_in(script->directory, VM_REPLICA_DISK).text,
             VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
 }
 
@@ -193,7 +181,7 @@ static void delete_unlisted(struct vm_script *script)
             continue;
 
         vm_script_go_to(script, describe);
-        run_img(script, path_in(script->directory, VM_REPLICA_DISK).text,
+        run_img(script, vm_replica_path_in(script->directory, VM_REPLICA_DISK).text,
                 VM_IMG_ARGUMENTS("snapshot", "-d", tag, VM_IMG_DISK));
         return;
     }
@@ -233,7 +221,8 @@ static void try_revert(struct vm_script *script)
 
 static bool has_same_disk(const struct vm_script *script, const char *directory)
 {
-    return vm_replica_same_file(disk_of(script), path_in(directory, VM_REPLICA_DISK).text);
+    return vm_replica_same_file(disk_of(script),
+                                vm_replica_path_in(directory, VM_REPLICA_DISK).text);
 }
 
 static bool advise_on_vm(const struct vm_script *script, uint64_t mib, struct ppn_failure *failure)
@@ -324,7 +313,7 @@ static void on_read(void *context, const struct vm_checksums_result *result,
 static void read_layers(struct vm_script *script, struct vm_checksums_config config)
 {
     struct vm_unsharing *unsharing = script->owner;
-    struct path list = path_in(script->directory, LIST_FILE);
+    struct vm_replica_path list = vm_replica_path_in(script->directory, LIST_FILE);
     struct ppn_failure failure;
 
     if (!vm_standalone(vm_record_of(script)))
@@ -353,8 +342,8 @@ static void read_base(struct vm_script *script)
 
 static enum ppn_error write_table(struct vm_work *work)
 {
-    struct path table = path_in(work->directory, TABLE_FILE);
-    struct path list = path_in(work->directory, LIST_FILE);
+    struct vm_replica_path table = vm_replica_path_in(work->directory, TABLE_FILE);
+    struct vm_replica_path list = vm_replica_path_in(work->directory, LIST_FILE);
     struct vm_checksums_merging merging = {.table = table.text,
                                            .list = list.text,
                                            .block_bits = VM_REPLICA_BLOCK_BITS,
@@ -393,8 +382,8 @@ static void on_space_exhausted(void *context)
 static void copy_blocks(struct vm_script *script)
 {
     struct vm_unsharing *unsharing = script->owner;
-    struct path table = path_in(script->directory, TABLE_FILE);
-    struct path copy = path_in(script->directory, VM_TRASH_UNSHARING);
+    struct vm_replica_path table = vm_replica_path_in(script->directory, TABLE_FILE);
+    struct vm_replica_path copy = vm_replica_path_in(script->directory, VM_TRASH_UNSHARING);
 
     vm_replica_log_step_of(&script->scope->id, "unshare-copy");
     vm_space_watch_start(&unsharing->watch,
@@ -428,8 +417,8 @@ static enum ppn_error read_gaps(struct vm_work *work)
     work->data = calloc(1, sizeof(struct scrub_ranges));
     if (!work->data)
         return PPN_ERROR_NO_MEMORY;
-    return vm_checksums_each(path_in(work->directory, LIST_FILE).text, UINT32_MAX, note_gap,
-                             work->data, &work->failure);
+    return vm_checksums_each(vm_replica_path_in(work->directory, LIST_FILE).text, UINT32_MAX,
+                             note_gap, work->data, &work->failure);
 }
 
 static void find_gaps(struct vm_script *script)
@@ -467,7 +456,7 @@ static void name_base(struct vm_script *script)
 {
     const struct vm_image *base = &((const struct vm_unsharing *)script->owner)->base;
     if (!vm_standalone(vm_record_of(script)))
-        run_img(script, path_in(script->directory, VM_TRASH_UNSHARING).text,
+        run_img(script, vm_replica_path_in(script->directory, VM_TRASH_UNSHARING).text,
                 VM_IMG_ARGUMENTS("rebase", "-u", "-F", image_format_name(base->format), "-b",
                                  base->path, VM_IMG_DISK));
 }
@@ -477,7 +466,7 @@ static enum ppn_error install_copy(struct vm_work *work)
     struct ppn_request_id snapshot;
     char shared[OS_PATH_MAX];
     enum ppn_error error =
-        sync_and_install(work, path_in(work->directory, VM_TRASH_UNSHARING).text);
+        sync_and_install(work, vm_replica_path_in(work->directory, VM_TRASH_UNSHARING).text);
     if (error || !vm_trash_link_find(work->directory, &snapshot))
         return error;
 
@@ -507,9 +496,9 @@ static void copy_if_shared(struct vm_script *script)
 
 static void remove_scratch(const char *directory)
 {
-    (void)!os_file_remove(path_in(directory, VM_TRASH_UNSHARING).text, NULL);
-    (void)!os_file_remove(path_in(directory, TABLE_FILE).text, NULL);
-    (void)!os_file_remove(path_in(directory, LIST_FILE).text, NULL);
+    (void)!os_file_remove(vm_replica_path_in(directory, VM_TRASH_UNSHARING).text, NULL);
+    (void)!os_file_remove(vm_replica_path_in(directory, TABLE_FILE).text, NULL);
+    (void)!os_file_remove(vm_replica_path_in(directory, LIST_FILE).text, NULL);
 }
 
 static void begin(struct vm_script *script)
@@ -531,7 +520,7 @@ static void begin(struct vm_script *script)
 
     /* An interrupted run may have left a partial or a complete copy. */
     remove_scratch(script->directory);
-    if (os_file_remove(path_in(script->directory, VM_REPLICA_DISK).text, &failure) ||
+    if (os_file_remove(vm_replica_path_in(script->directory, VM_REPLICA_DISK).text, &failure) ||
         os_file_open_beneath(script->directory, VM_TRASH_UNSHARING, O_WRONLY | O_CREAT, 0600, &fd,
                              &failure))
         vm_script_fail_with(script, &failure);
@@ -591,8 +580,9 @@ void vm_unsharing_progress(const struct vm_unsharing *unsharing, uint64_t *done_
                            uint64_t *total_bytes)
 {
     *total_bytes = unsharing->total_bytes;
-    *done_bytes = ppn_min(used_bytes(path_in(unsharing->script.directory, VM_TRASH_UNSHARING).text),
-                          *total_bytes);
+    *done_bytes = ppn_min(
+        used_bytes(vm_replica_path_in(unsharing->script.directory, VM_TRASH_UNSHARING).text),
+        *total_bytes);
 }
 
 void vm_unsharing_close(struct vm_unsharing *unsharing)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Gives a trash entry that shares its disk file (vm/host/vm_trash_link.h) a disk of its own. If
+/* Gives a trash entry that shares its disk file (vm/host/state/vm_trash_link.h) a disk of its own. If
  * only the trash uses the file, the file is reverted to the entry's snapshot. That needs no space,
  * and other entries keep their links. Otherwise the snapshot is copied, while the replica or VM
  * continues to write.

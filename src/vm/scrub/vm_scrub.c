@@ -6,16 +6,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/note.h"
-#include "base/retry.h"
-#include "os/os_clock.h"
-#include "os/os_poll.h"
+#include "lib/base/log.h"
+#include "lib/base/retry.h"
+#include "lib/model/note.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_poll.h"
 #include "vm/disk/vm_snapshots.h"
-#include "vm/host/vm_base_image.h"
-#include "vm/host/vm_check.h"
-#include "vm/host/vm_disk_present.h"
-#include "vm/host/vm_shared.h"
+#include "vm/host/damage/vm_base_image.h"
+#include "vm/host/damage/vm_check.h"
+#include "vm/host/state/vm_disk_present.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/scrub/vm_scrub_job.h"
 
 enum {
@@ -57,15 +57,6 @@ struct vm_scrubbed {
 static void poll_soon(struct vm_scrubs *scrubs)
 {
     os_timer_after(&scrubs->poll_timer, ppn_ms(0));
-}
-
-static struct vm_instance *find_live_instance(const struct vm_host *host,
-                                              const struct ppn_request_id *id)
-{
-    struct vm_instance *instance = vm_instance_find(host, id);
-    bool gone = !instance || instance->vm.record.removing ||
-                instance->vm.record.status.state == PPN_VM_TRASHED;
-    return gone ? NULL : instance;
 }
 
 /* Finds or adds the VM. Returns NULL if memory runs out. */
@@ -315,7 +306,7 @@ static void on_activity(void *context, const struct ppn_failure *failure)
 {
     struct vm_scrubbed *vm = context;
     struct vm_scrub_job *job = vm->job;
-    struct vm_instance *instance = find_live_instance(vm->scrubs->host, &vm->id);
+    struct vm_instance *instance = vm_instance_find_live(vm->scrubs->host, &vm->id);
     struct ppn_failure damaged;
 
     poll_soon(vm->scrubs);
@@ -392,7 +383,7 @@ static void load_snapshots(struct vm_script *script)
 static void forget_removed_snapshot(struct vm_script *script)
 {
     const struct vm_scrubbed *vm = script->owner;
-    struct vm_instance *instance = find_live_instance(vm->scrubs->host, &vm->id);
+    struct vm_instance *instance = vm_instance_find_live(vm->scrubs->host, &vm->id);
     struct vm_snapshots *list = script->data;
     if (!instance || vm_snapshots_by_id(list, &vm_damage_of(instance)->snapshot_id))
         return;
@@ -530,7 +521,7 @@ static void run_next(struct vm_scrubbed *vm, struct vm_instance *instance)
 
 static void poll_vm(struct vm_scrubbed *vm)
 {
-    struct vm_instance *instance = find_live_instance(vm->scrubs->host, &vm->id);
+    struct vm_instance *instance = vm_instance_find_live(vm->scrubs->host, &vm->id);
     struct ppn_failure failure = {.code = PPN_ERROR_NOT_FOUND,
                                   .text = "the VM is no longer on this machine"};
 
@@ -590,7 +581,7 @@ static void on_poll(void *context)
 enum ppn_error vm_scrub_begin(struct vm_host *host, const struct vm_scrub_request *request,
                               struct vm_scrub_waiter **out, struct ppn_failure *failure)
 {
-    if (!host->scrubs || !find_live_instance(host, &request->vm))
+    if (!host->scrubs || !vm_instance_find_live(host, &request->vm))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is no longer on this machine");
 
     struct vm_scrubbed *vm = get_vm(host->scrubs, &request->vm);

@@ -21,8 +21,7 @@
  *   the table is corrupt or unusable      the entry or the table is computed again
  *   a snapshot, move, start or stop       the slice or the repair starts over afterwards */
 
-#include "base/time.h"
-#include "vm/host/vm_damage.h"
+#include "vm/host/damage/vm_damage.h"
 #include "vm/scrub/table/scrub_table.h"
 
 struct vm_host;

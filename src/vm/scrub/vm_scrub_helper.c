@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/job/vm_helper.h"
 #include "vm/qemu/vm_output.h"

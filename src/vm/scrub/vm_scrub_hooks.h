@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What scrubs need from the rest of the daemon (src/scrub). */
+/* What scrubs need from the rest of the daemon (src/services/scrub). */
 
 #include "vm/job/vm_script.h"
 #include "vm/scrub/helper/scrub_protocol.h"

@@ -6,6 +6,7 @@
  * through a *visit*: steps that run in a session of vm/increment, and start over if other work
  * preempts them. */
 
+#include "vm/core/vm_pace.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/scrub/core/scrub_case.h"
 #include "vm/scrub/core/scrub_schedule.h"
@@ -19,7 +20,7 @@ struct vm_scrubs {
     struct vm_scrub_hooks hooks;
     struct os_timer poll_timer;
     struct vm_scrubbed *vms;
-    struct ppn_instant rest_until;
+    struct vm_pacer pacer;
 };
 
 /* One pass over the disk. */

@@ -4,10 +4,9 @@
 /* Paces the scrubs of one machine, those of VMs, replicas and images. They read in slices, pause on
  * battery, and rest between slices while guests are using the disk. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/time.h"
+#include "lib/base/time.h"
 
 struct vm_host;
 

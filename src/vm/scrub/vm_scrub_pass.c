@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "vm/disk/vm_snapshots.h"
-#include "vm/host/vm_check.h"
+#include "vm/host/damage/vm_check.h"
 #include "vm/scrub/vm_scrub_job.h"
 #include "vm/scrub/vm_scrub_replaced.h"
 

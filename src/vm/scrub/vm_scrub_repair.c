@@ -8,14 +8,13 @@
  * The data is written straight into disk.qcow2, where the damaged sectors are. That needs no key,
  * changes no qcow2 table, and also repairs the snapshots that share those sectors. */
 
-#include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/log.h"
-#include "vm/host/vm_check.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_instance.h"
+#include "lib/base/json.h"
+#include "lib/base/log.h"
+#include "vm/host/damage/vm_check.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_folder.h"
 #include "vm/job/vm_control.h"
 #include "vm/scrub/vm_scrub_job.h"
 #include "vm/scrub/vm_scrub_replaced.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/os_clock.h"
-#include "os/os_file.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
 
 #define PREFIX  SCRUB_FILE_PREFIX "replaced-"
 #define KEPT_MS (INT64_C(1000) * 3600 * 24 * VM_REPLACED_DAYS)

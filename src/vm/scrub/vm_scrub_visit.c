@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: ISC
 /* The steps that scrubs and repairs share. */
 
-#include <string.h>
-
-#include "base/json.h"
-#include "base/name.h"
-#include "os/os_random.h"
-#include "vm/host/vm_base_image.h"
-#include "vm/host/vm_folder.h"
-#include "vm/host/vm_resources.h"
+#include "lib/base/json.h"
+#include "lib/base/name.h"
+#include "lib/os/os_random.h"
+#include "vm/host/damage/vm_base_image.h"
+#include "vm/host/state/vm_folder.h"
+#include "vm/host/state/vm_resources.h"
 #include "vm/scrub/table/scrub_bitmap.h"
 #include "vm/scrub/vm_scrub_job.h"
 
@@ -16,11 +14,10 @@ enum { SCRUB_WAIT_MAX_S = 5 }; /* after this wait, the scrubs of other VMs get t
 
 /* ---- operations of an activity ---- */
 
-static void on_visited(void *context, const struct vm_increment *increment,
+static void on_visited(void *context, const struct vm_increment *,
                        const struct ppn_failure *failure)
 {
     struct vm_scrub_job *job = context;
-    (void)increment;
 
     job->visit = NULL;
     vm_script_resume(&job->script, failure);
@@ -150,11 +147,6 @@ static void sync_file(struct vm_script *script)
     vm_sync_layer(script, 0);
 }
 
-static void flush_tables(struct vm_script *script)
-{
-    vm_block_io(script, VM_INCREMENT_NODE, "flush");
-}
-
 static void note_flush(struct vm_script *script)
 {
     vm_scrub_visitor(script)->flushed_point = vm_session_of(script)->table.access.header.point;
@@ -162,7 +154,7 @@ static void note_flush(struct vm_script *script)
 
 void vm_scrub_flush(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {sync_file, flush_tables, note_flush, NULL};
+    static vm_script_step *const steps[] = {sync_file, vm_session_flush, note_flush, NULL};
     const struct vm_session *session = script->owner;
 
     if (!session->off && !ppn_request_id_equal(&vm_scrub_visitor(script)->flushed_point,

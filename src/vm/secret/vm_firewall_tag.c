@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
 
 bool vm_firewall_tag_applies(const struct ppn_vm_config *config)
 {

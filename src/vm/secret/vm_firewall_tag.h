@@ -8,7 +8,7 @@
  * login secret, which every record has, therefore shows whether a tag is required: it is then
  * encrypted with another derived key. */
 
-#include "encryption/keys/core/vm_key.h"
+#include "pool/keys/vm_key.h"
 #include "vm/core/vm_msg.h"
 
 /* Whether this config needs a tag. */

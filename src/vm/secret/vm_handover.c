@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "vm/secret/vm_handover.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/secret/vm_seed_crypt.h"
 
 static enum ppn_error failed(const char *what, struct ppn_failure *failure)

@@ -6,8 +6,8 @@
 
 #include <sys/types.h>
 
-#include "base/error.h"
-#include "encryption/keys/core/vm_key.h"
+#include "lib/base/error.h"
+#include "pool/keys/vm_key.h"
 
 /* Makes a pipe that holds vm_key_text and can be read once. `user` may open it as /dev/fd/N; 0
  * means our own user. */

@@ -5,8 +5,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/disk_layout.h"
-#include "base/step.h"
+#include "lib/base/step.h"
+#include "lib/model/disk_layout.h"
 
 static void compute(const struct ppn_demand *demand, const struct vm_key *key,
                     uint8_t tag[static PPN_LAYOUT_TAG_SIZE])

@@ -4,11 +4,11 @@
 /* Authenticates the disk layout of an encrypted VM with its key. Without this, whoever holds a
  * replica or a backup could show the guest any part of its image as a data disk.
  *
- * The tag is zero for a VM with one disk. vm/host/vm_image_fit.h detects a layout that was
+ * The tag is zero for a VM with one disk. vm/host/damage/vm_image_fit.h detects a layout that was
  * removed. */
 
-#include "base/vm.h"
-#include "encryption/keys/core/vm_key.h"
+#include "lib/model/vm.h"
+#include "pool/keys/vm_key.h"
 
 void vm_layout_tag_set(struct ppn_vm_config *config, const struct vm_key *key);
 /* Fails with CORRUPT if the tag does not match the layout. */

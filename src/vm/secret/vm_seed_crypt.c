@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/secret/vm_firewall_tag.h"
 
 size_t vm_seed_bytes(const struct ppn_vm_config *config)

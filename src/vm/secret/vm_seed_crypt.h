@@ -5,8 +5,8 @@
  * which has the user-data, and the login secret. Their keys are derived from the VM's key. The
  * encrypted seed keeps the name seed.img, so whatever stores or sends a VM needs no key for it. */
 
-#include "base/error.h"
-#include "encryption/keys/core/vm_key.h"
+#include "lib/base/error.h"
+#include "pool/keys/vm_key.h"
 #include "vm/core/vm_msg.h"
 
 #define VM_SEED_FILE  "seed.img"

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/number.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/number.h"
+#include "lib/image/image_qcow2_decode.h"
 
 enum { REFCOUNT_BYTES = 2, SNAPSHOTS_MAX = 1024 };
 

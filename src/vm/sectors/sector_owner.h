@@ -5,7 +5,7 @@
  * shows neither snapshots nor free clusters. The code is pure. The file is untrusted, so this is
  * linked only into ppn-sectors. */
 
-#include "image/image_reader.h"
+#include "lib/image/image_reader.h"
 
 /* The unit in which a file system loses data, whatever the drive's own sector size. */
 enum { SECTOR_BYTES = 4096, SECTOR_TAG = 64 };

@@ -7,9 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/id.h"
-#include "base/number.h"
-#include "os/os_file.h"
+#include "lib/base/number.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/sectors/sectors_protocol.h"
 #include "vm/stream/vm_stream_file.h"
@@ -18,9 +17,8 @@ static uint32_t cluster_bytes;
 static struct vm_chain *present, *fetched;
 static struct vm_stream_file overlay;
 
-static bool read_fetched(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+static bool read_fetched(void *, uint64_t offset, uint8_t *bytes, size_t size)
 {
-    (void)context;
     return pread(SECTORS_FD_FETCHED, bytes, size, (off_t)offset) == (ssize_t)size;
 }
 

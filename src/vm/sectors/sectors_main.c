@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: ISC
 #include <sodium.h>
 
-#include "unpack/confine.h"
+#include "lib/unpack/confine.h"
 #include "vm/job/vm_helper_child.h"
 #include "vm/sectors/sectors_protocol.h"
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
     struct sectors_request request;
     struct sectors_answer answer = {0};
     struct ppn_failure failure = {0};
-    (void)argv;
 
     vm_helper_begin(argc, &request, sizeof(request), SECTORS_PROTOCOL);
     if (sodium_init() < 0)

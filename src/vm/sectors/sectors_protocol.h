@@ -2,12 +2,12 @@
 #pragma once
 
 /* The protocol between the daemon and ppn-sectors (vm/job/vm_helper.h), which reads disks that may
- * have bad sectors. It scans a disk's file for them (vm/host/vm_sector_scan.h), compares a disk
- * with one from a backup (vm/host/vm_fetched.h), or verifies one that is being copied
- * (vm/host/vm_verifier.h). */
+ * have bad sectors. It scans a disk's file for them (vm/host/operations/vm_sector_scan.h), compares a disk
+ * with one from a backup (vm/host/operations/vm_fetched.h), or verifies one that is being copied
+ * (vm/host/damage/vm_verifier.h). */
 
-#include "base/error.h"
-#include "os/os_space.h"
+#include "lib/base/error.h"
+#include "lib/os/os_space.h"
 #include "vm/scrub/table/scrub_table.h"
 #include "vm/sectors/sector_owner.h"
 

@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "os/os_sparse.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_sparse.h"
 #include "vm/sectors/sectors_protocol.h"
 
 enum { CHUNK_BYTES = 1 << 20 };
@@ -24,10 +24,9 @@ static bool is_readable(uint64_t offset, size_t size)
            (ssize_t)ppn_min(size, file_bytes - offset);
 }
 
-static bool read_sector(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+static bool read_sector(void *, uint64_t offset, uint8_t *bytes, size_t size)
 {
     bool readable = is_readable(offset, size);
-    (void)context;
 
     memcpy(bytes, buffer, size);
     return readable;

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: ISC
 /* Compares a frozen disk or a snapshot with its checksums, in the same order as the transfer that
- * is reading it. See vm/host/vm_verifier.h. */
+ * is reading it. See vm/host/damage/vm_verifier.h. */
 
 #include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/number.h"
+#include "lib/base/number.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/scrub/table/scrub_bitmap.h"
 #include "vm/sectors/sectors_protocol.h"
@@ -63,9 +62,8 @@ static void report(struct sectors_answer *answer, uint32_t block)
 
 /* ---- a frozen disk, in the order of its file ---- */
 
-static bool read_file(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+static bool read_file(void *, uint64_t offset, uint8_t *bytes, size_t size)
 {
-    (void)context;
     return pread(SECTORS_FD_DISK, bytes, size, (off_t)offset) == (ssize_t)size;
 }
 

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/number.h"
-#include "base/slice.h"
-#include "image/image_qcow2_decode.h"
+#include "lib/base/number.h"
+#include "lib/base/slice.h"
+#include "lib/image/image_qcow2_decode.h"
 
 enum { BITMAPS_MAX = 65535, NAME_BYTES_MAX = 1023, BLOCK_BITS = 16 };
 

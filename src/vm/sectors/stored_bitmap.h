@@ -4,7 +4,7 @@
 /* Reads a dirty bitmap from a qcow2 file. QEMU stores its bitmaps when it closes the file or makes it
  * read-only, so this needs no QEMU. Pure. The file is untrusted. */
 
-#include "image/image_reader.h"
+#include "lib/image/image_reader.h"
 
 /* Fills `bits` with one bit for each of `blocks` 64 KiB blocks, lowest bit first. It uses the first
  * bitmap whose name contains `part`. Returns false if there is none, if the bitmap may have missed

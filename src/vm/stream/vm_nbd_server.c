@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 #define OLDSTYLE_MAGIC UINT64_C(0x00420281861253)
 

@@ -5,7 +5,7 @@
  * servers of QEMU and nbdkit would need a plugin for a disk that is not a file. It blocks, and uses
  * only system calls that a confined program may make. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { VM_NBD_READ_MAX = 32 * 1024 * 1024 }; /* the most that the protocol lets a client ask for */
 

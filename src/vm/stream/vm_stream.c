@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <zstd.h>
 
-#include "base/assert.h"
-#include "base/slice.h"
+#include "lib/base/assert.h"
+#include "lib/base/slice.h"
 
 enum {
     LENGTH = 4,

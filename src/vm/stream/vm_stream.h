@@ -11,10 +11,9 @@
  * fail with CLOSED if the socket broke or was silent for VM_STREAM_SILENCE_S, and with INVALID if
  * the stream is malformed. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
+#include "lib/base/error.h"
 
 enum {
     VM_STREAM_VERSION = 1,

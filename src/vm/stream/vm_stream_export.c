@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
 #include "vm/stream/vm_stream_verify.h"
 
 #define CONTEXT_DEPTH  "qemu:allocation-depth"
@@ -20,6 +20,8 @@
 enum {
     WINDOW = 256 * 1024 * 1024, /* QEMU does not serve the guest while it scans its tables */
     WORTH_ASKING = 256 * 1024,  /* reading less than this is cheaper than asking if it is zeros */
+    WORTH_RELEASING = 256 * 1024,
+    COPY_BYTES = 64 * 1024, /* what QEMU preserves at once; it aborts if a trim has only a part */
     STRIDE = 1024,
     DIRTY = 1
 };
@@ -30,7 +32,7 @@ struct sender {
     struct vm_stream *stream;
     struct ppn_failure *failure;
     /* The server answers for all contexts of a connection, and only the bitmap's context is cheap
-     * to query. */
+     * to query. Its connection also carries the reads and the trims. */
     struct nbd_handle *nbd, *bitmap;
     uint64_t disk_bytes, block, filled;
 
@@ -43,6 +45,7 @@ struct sender {
     uint64_t data_bytes;
     uint64_t limit_bytes; /* the slice ends when data_bytes reaches this, or at the deadline */
     struct ppn_instant deadline;
+    uint64_t burst_end_bytes; /* the next burst begins when data_bytes reaches this */
     uint8_t buffer[VM_STREAM_DATA_MAX];
     uint64_t buffer_start, buffer_end; /* the part of the disk that it has */
 
@@ -111,15 +114,6 @@ static enum ppn_error ask(struct sender *sender, struct nbd_handle *nbd, uint64_
     return PPN_OK;
 }
 
-/* QEMU checks the scratch file first, and then the disk. If the guest discards a block in between,
- * the answer wrongly says "zeros". So the question is asked twice: by the second answer, the old
- * data is in the scratch file. */
-static enum ppn_error ask_for_data(struct sender *sender, uint64_t from, uint64_t to)
-{
-    enum ppn_error error = ask(sender, sender->nbd, from, to);
-    return error || sender->counts ? error : ask(sender, sender->nbd, from, to);
-}
-
 /* NOLINTNEXTLINE(readability-non-const-parameter): libnbd sets the signature */
 static int on_first(void *user, const char *context, uint64_t offset, uint32_t *entries,
                     size_t count, int *error) /* NOLINT(readability-non-const-parameter) */
@@ -158,6 +152,29 @@ static uint64_t run_end(struct sender *sender, uint64_t from, uint8_t mask)
     return ppn_min(sender->start + ((uint64_t)(at - sender->blocks) * sender->block), sender->end);
 }
 
+/* Where a request that must show the point has to end. On a snapshot-access node, QEMU 7.2 takes a
+ * preserved block from the live disk if the request continues into one that is not preserved. */
+static uint64_t exact_end(const struct sender *sender, uint64_t from, uint64_t to)
+{
+    return sender->source->trims ? ppn_min(from - (from % COPY_BYTES) + COPY_BYTES, to) : to;
+}
+
+/* Only a second answer proves that a block has zeros. QEMU checks the scratch file first, and then the
+ * disk, so it misses a block that the guest discards in between. By the second answer, the old data is
+ * in the scratch file. */
+static enum ppn_error ask_for_data(struct sender *sender, uint64_t from, uint64_t to)
+{
+    enum ppn_error error = ask(sender, sender->nbd, from, to);
+
+    for (uint64_t end; !error && !sender->counts && from < to; from = end) {
+        bool has_data = sender->source->trims && (*block_at(sender, from) & HAS_DATA);
+        end = has_data ? run_end(sender, from, HAS_DATA) : exact_end(sender, from, to);
+        if (!has_data)
+            error = ask(sender, sender->nbd, from, end);
+    }
+    return error;
+}
+
 static enum ppn_error survey(struct sender *sender)
 {
     memset(sender->blocks, 0, sizeof(sender->blocks));
@@ -177,6 +194,51 @@ static enum ppn_error survey(struct sender *sender)
     return error;
 }
 
+/* ---- releasing ---- */
+
+/* Checksums cover whole blocks, so a block is released only if no part of it is sent. */
+static_assert(COPY_BYTES % SCRUB_BLOCK_BYTES == 0);
+
+static enum ppn_error release(struct sender *sender, uint64_t from, uint64_t to)
+{
+    from += (COPY_BYTES - (from % COPY_BYTES)) % COPY_BYTES;
+    to -= to % COPY_BYTES;
+    if (from + WORTH_RELEASING > to)
+        return PPN_OK;
+
+    for (; from < to; from += QUERY_MAX)
+        if (nbd_trim(sender->bitmap, ppn_min(to - from, QUERY_MAX), from, 0) != 0)
+            return nbd_failed(sender);
+    return PPN_OK;
+}
+
+/* Tells QEMU which ranges the stream does not have, so that the guest can overwrite them without a
+ * copy. What has been sent stays preserved, because the reader may ask for it again. */
+static enum ppn_error release_unchanged(struct sender *sender)
+{
+    uint64_t unchanged = 0; /* the end of the last change */
+
+    for (uint64_t from = 0; from < sender->filled; from = sender->end) {
+        if (skip_unchanged(sender, &from, sender->filled))
+            return sender->failure->code;
+        sender->start = from;
+        sender->end = ppn_min(from + WINDOW, sender->filled);
+        memset(sender->blocks, 0, sizeof(sender->blocks));
+        if (ask(sender, sender->bitmap, from, sender->end))
+            return sender->failure->code;
+
+        for (uint64_t to; from < sender->end; from = to) {
+            to = run_end(sender, from, WANTED);
+            if (*block_at(sender, from) == 0)
+                continue;
+            if (release(sender, unchanged, from))
+                return sender->failure->code;
+            unchanged = to;
+        }
+    }
+    return release(sender, unchanged, sender->filled);
+}
+
 /* ---- sending ---- */
 
 /* `data` is NULL for zeros. */
@@ -184,6 +246,9 @@ static enum ppn_error verify(struct sender *sender, uint64_t from, uint64_t to, 
 {
     if (vm_stream_verify(&sender->verifier, from, to, data))
         return PPN_OK;
+    /* A block that could not be read because QEMU has ended is not damaged. */
+    if (nbd_aio_is_ready(sender->bitmap) != 1)
+        return ppn_fail(sender->failure, PPN_ERROR_IO, "QEMU has stopped serving the VM's disk");
 
     sender->damaged_offset = (uint64_t)sender->verifier.next_block << SCRUB_BLOCK_BITS;
     sender->damaged_bytes = SCRUB_BLOCK_BYTES;
@@ -215,9 +280,14 @@ static int on_chunk(void *user, const void *bytes, size_t size, uint64_t offset,
 static bool read_disk(const struct sender *sender, uint64_t from, uint8_t *bytes, size_t size)
 {
     /* Without "don't fragment", QEMU would skip what it believes to be zeros; see ask_for_data. */
-    return nbd_pread_structured(sender->nbd, bytes, size, from,
-                                (nbd_chunk_callback){.callback = on_chunk},
-                                LIBNBD_CMD_FLAG_DF) == 0;
+    for (uint64_t at = from, end; at < from + size; at = end) {
+        end = exact_end(sender, at, from + size);
+        if (nbd_pread_structured(sender->bitmap, bytes + (at - from), end - at, at,
+                                 (nbd_chunk_callback){.callback = on_chunk},
+                                 LIBNBD_CMD_FLAG_DF) != 0)
+            return false;
+    }
+    return true;
 }
 
 /* Returns NULL unless the buffer has the whole range. */
@@ -285,6 +355,24 @@ static enum ppn_error send_data(struct sender *sender, uint64_t from, size_t siz
     return error;
 }
 
+static enum ppn_error await_daemon(struct ppn_failure *failure)
+{
+    uint8_t byte = 0;
+    if (write(VM_STREAM_FD_CONTROL, &byte, 1) != 1 || read(VM_STREAM_FD_CONTROL, &byte, 1) != 1)
+        return ppn_fail(failure, PPN_ERROR_IO, "ppn-node has abandoned the stream");
+    return PPN_OK;
+}
+
+/* Only new data waits. Changes to what the reader already has would otherwise pile up faster than
+ * they are sent. */
+static enum ppn_error await_burst(struct sender *sender, uint64_t offset)
+{
+    if (offset < sender->filled || sender->data_bytes < sender->burst_end_bytes)
+        return PPN_OK;
+    sender->burst_end_bytes = sender->data_bytes + VM_STREAM_BURST;
+    return await_daemon(sender->failure);
+}
+
 static bool slice_is_over(const struct sender *sender, uint64_t offset)
 {
     return !sender->counts && offset > sender->filled &&
@@ -319,7 +407,8 @@ static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t lim
             break;
         if (!sender->counts) {
             to = ppn_min(to, from - (from % SCRUB_BLOCK_BYTES) + VM_STREAM_DATA_MAX);
-            error = send_data(sender, from, to - from);
+            error = await_burst(sender, from) ? sender->failure->code
+                                              : send_data(sender, from, to - from);
         }
         sender->data_bytes += to - from;
     }
@@ -351,12 +440,14 @@ static enum ppn_error send_all(struct sender *sender, uint64_t from,
     if (vm_stream_begin(sender->stream, &header, sender->failure) ||
         walk(sender, &from, sender->filled))
         return sender->failure->code;
-    sender->limit_bytes = halves ? sender->data_bytes + (rest / 2) : UINT64_MAX;
+    uint64_t changed_bytes = sender->data_bytes;
+    sender->limit_bytes = halves ? changed_bytes + (rest / 2) : UINT64_MAX;
     sender->deadline = ppn_after(os_clock_monotonic(), sender->source->slice);
     if (walk(sender, &from, sender->disk_bytes))
         return sender->failure->code;
     *result = (struct vm_stream_result){.filled_bytes = from < sender->disk_bytes ? from : 0,
                                         .data_bytes = sender->data_bytes,
+                                        .new_bytes = sender->data_bytes - changed_bytes,
                                         .total_bytes = header.total_bytes};
     return vm_stream_write(sender->stream, &(struct vm_extent){VM_EXTENT_END, from, 0, NULL},
                            sender->failure);
@@ -392,9 +483,8 @@ enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream
     int64_t size = sender.bitmap ? nbd_get_size(sender.nbd) : -1;
     if (size <= 0 || (uint64_t)size > VM_STREAM_DISK_MAX)
         return nbd_failed(&sender);
-    uint8_t byte = 0;
-    if (write(VM_STREAM_FD_CONTROL, &byte, 1) != 1 || read(VM_STREAM_FD_CONTROL, &byte, 1) != 1)
-        return ppn_fail(failure, PPN_ERROR_IO, "ppn-node has abandoned the stream");
+    if (await_daemon(failure))
+        return failure->code;
     sender.disk_bytes = (uint64_t)size;
     sender.filled = ppn_min(source->filled_bytes, sender.disk_bytes);
     sender.verifier = (struct vm_stream_verifier){.source = source,
@@ -407,6 +497,8 @@ enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream
      * rarely fill a piece. */
     if (source->table.writes && sender.filled < sender.disk_bytes)
         sender.verifier.table.piece = &sender.piece;
+    if (source->trims && release_unchanged(&sender))
+        return failure->code;
     enum ppn_error error = vm_stream_accept(stream, &from, failure);
     if (!error && (from > sender.disk_bytes || (from < sender.disk_bytes && from % sender.block)))
         error = ppn_fail(failure, PPN_ERROR_INVALID, "the other machine asks for a wrong offset");

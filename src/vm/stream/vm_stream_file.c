@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "image/image_qcow2_encode.h"
-#include "os/os_delete.h"
+#include "lib/image/image_qcow2_encode.h"
+#include "lib/os/os_delete.h"
 
 enum {
     CLUSTER_BITS = 17,

@@ -8,7 +8,7 @@
  * qemu-img cannot do this, because it needs a source that it can read at any offset.
  * The functions block, and return 0 or an errno. */
 
-#include "os/os_sparse.h"
+#include "lib/os/os_sparse.h"
 #include "vm/stream/vm_stream.h"
 
 enum { VM_STREAM_CLUSTER = 128 * 1024 };

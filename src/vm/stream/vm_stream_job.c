@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
+#include "vm/job/vm_img.h"
 #include "vm/qemu/vm_output.h"
 
 static void on_end(void *context, const void *bytes, const struct ppn_failure *failure,
@@ -57,6 +59,62 @@ enum ppn_error vm_stream_send(struct vm_stream_job *job, struct os_loop *loop,
     return run(job, loop, &order, &child, failure);
 }
 
+/* ---- receiving ---- */
+
+/* The files of one run. After a failure, no more of them are opened. */
+struct files {
+    struct os_child_config child;
+    enum ppn_error error;
+    struct ppn_failure *failure;
+};
+
+/* O_EXCL replaces the file, because the program of an earlier run may still write into the old one. */
+static void add_file(struct files *files, const char *path, int flags, int child_fd)
+{
+    if (!files->error && (flags & O_EXCL))
+        files->error = os_file_remove(path, files->failure);
+    if (!files->error)
+        files->error = vm_img_add_file(&files->child, path, flags, child_fd, files->failure);
+    if (!files->error && child_fd == VM_STREAM_FD_DISK &&
+        flock(files->child.fds[files->child.fd_count - 1].fd, LOCK_SH | LOCK_NB) != 0)
+        files->error = os_fail(files->failure, "%s", path);
+}
+
+/* Closes the files afterwards, except for `socket`, which may be -1. */
+static enum ppn_error run_with(struct vm_stream_job *job, struct os_loop *loop,
+                               const struct vm_stream_order *order, struct files *files, int socket)
+{
+    uint32_t own = files->child.fd_count;
+
+    if (socket >= 0)
+        files->child.fds[files->child.fd_count++] =
+            (struct os_child_fd){socket, VM_STREAM_FD_SOCKET};
+    enum ppn_error error =
+        files->error ? files->error : run(job, loop, order, &files->child, files->failure);
+    for (uint32_t i = 0; i < own; i++)
+        close(files->child.fds[i].fd);
+    return error;
+}
+
+static void add_fresh(struct files *files, const struct vm_stream_fresh *fresh, int create,
+                      struct vm_stream_order *order)
+{
+    order->sums = true;
+    order->has_base = fresh->base[0] != '\0';
+    order->base_format = fresh->base_format;
+    order->tail = fresh->tail;
+
+    add_file(files, fresh->list, O_WRONLY | O_APPEND | create, VM_STREAM_FD_LIST);
+    if (order->has_base)
+        add_file(files, fresh->base, O_RDONLY, VM_STREAM_FD_BASE);
+    if (fresh->tail.file_offset == 0)
+        return;
+
+    add_file(files, fresh->disk, O_RDWR, VM_STREAM_FD_DISK);
+    add_file(files, fresh->table, O_RDONLY, VM_STREAM_FD_TABLE);
+    add_file(files, fresh->map, O_WRONLY | create, VM_STREAM_FD_MAP);
+}
+
 enum ppn_error vm_stream_receive(struct vm_stream_job *job, struct os_loop *loop, const char *path,
                                  const struct vm_stream_progress *progress, uint64_t disk_bytes_max,
                                  int fd, struct ppn_failure *failure)
@@ -65,19 +123,37 @@ enum ppn_error vm_stream_receive(struct vm_stream_job *job, struct os_loop *loop
                                     .progress = *progress,
                                     .disk_bytes_max = disk_bytes_max,
                                     .use = job->use};
-    bool anew = progress->clusters == 0;
-    /* The program of an earlier run may still write into the old file. */
-    enum ppn_error error = anew ? os_file_remove(path, failure) : PPN_OK;
-    if (error)
-        return error;
-    int file = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC | (anew ? O_CREAT | O_EXCL : 0), 0600);
-    if (file < 0)
-        return os_fail(failure, "%s", path);
-    struct os_child_config child = {.fds = {{fd, VM_STREAM_FD_SOCKET}, {file, VM_STREAM_FD_FILE}},
-                                    .fd_count = 2};
-    error = run(job, loop, &order, &child, failure);
-    close(file);
-    return error;
+    struct files files = {.failure = failure};
+    int create = progress->clusters == 0 ? O_CREAT | O_EXCL : 0;
+
+    add_file(&files, path, O_RDWR | create, VM_STREAM_FD_FILE);
+    if (job->fresh)
+        add_fresh(&files, job->fresh, create, &order);
+    job->fresh = nullptr;
+    return run_with(job, loop, &order, &files, fd);
+}
+
+enum ppn_error vm_stream_link(struct vm_stream_job *job, struct os_loop *loop, const char *disk,
+                              const char *map, const struct vm_stream_tail *tail,
+                              struct ppn_failure *failure)
+{
+    struct vm_stream_order order = {.protocol = VM_STREAM_PROTOCOL, .links = true, .tail = *tail};
+    struct files files = {.child.stall = ppn_seconds(OS_STALL_WINDOW_S), .failure = failure};
+
+    add_file(&files, disk, O_RDWR, VM_STREAM_FD_DISK);
+    add_file(&files, map, O_RDONLY, VM_STREAM_FD_MAP);
+    return run_with(job, loop, &order, &files, -1);
+}
+
+bool vm_stream_is_writing(const char *disk)
+{
+    int fd = open(disk, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    bool is_locked = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+
+    if (fd >= 0) /* a child that is just starting may share the descriptor */
+        (void)flock(fd, LOCK_UN);
+    os_close(&fd);
+    return is_locked;
 }
 
 void vm_stream_cancel(struct vm_stream_job *job)

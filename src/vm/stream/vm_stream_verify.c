@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/number.h"
+#include "lib/base/number.h"
 
 bool vm_stream_verifier_open(struct vm_stream_verifier *verifier, struct nbd_handle *nbd)
 {

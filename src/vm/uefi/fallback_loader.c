@@ -10,8 +10,6 @@
  * There is no C library here. Static data must hold no pointers, because the program has no
  * relocations and the firmware loads it at any address. */
 
-#include <stdbool.h>
-
 #include "vm/uefi/efi.h"
 
 /* clang-format off */

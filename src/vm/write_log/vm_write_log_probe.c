@@ -8,13 +8,11 @@
 
 enum { HANGS_AFTER_S = 60, HANGS_AFTER_TIMEOUTS = 30 }; /* the program has shorter limits itself */
 
-static void on_end(void *context, const void *bytes, const struct ppn_failure *failed,
-                   const char *words)
+static void on_end(void *context, const void *bytes, const struct ppn_failure *failed, const char *)
 {
     struct vm_write_log_probe *probe = context;
     struct log_store_answer answer = {0};
     struct ppn_failure failure = {0};
-    (void)words;
     probe->helper = NULL;
     if (failed)
         failure = *failed;

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_send_fd.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_send_fd.h"
 #include "vm/job/vm_sidecar.h"
 #include "vm/write_log/send/log_send.h"
 
@@ -47,11 +47,10 @@ void vm_sender_remove(struct vm_sender *sender)
     vm_sidecar_unlink(NBD(sender->folder));
 }
 
-static void on_status(void *context, unsigned ready)
+static void on_status(void *context, unsigned)
 {
     struct vm_sender *sender = context;
     struct write_log_status status = {0};
-    (void)ready;
     ssize_t size = recv(sender->fd, &status, sizeof(status), MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;

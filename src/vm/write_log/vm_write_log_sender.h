@@ -3,7 +3,7 @@
 
 /* The daemon's connection to the ppn-log-send (log_send.h) of one VM. */
 
-#include "os/os_child.h"
+#include "lib/os/os_child.h"
 #include "vm/write_log/core/write_log.h"
 
 #define VM_SENDER_NBD_SOCKET "write-log.sock"

@@ -5,7 +5,6 @@
  * fields become (web/web_arguments.h). Do not add to this list: a new feature of the web UI should
  * be a route of the API. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "web/core/web_route.h"

@@ -4,10 +4,10 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/id.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/id.h"
+#include "lib/base/step.h"
+#include "lib/model/endpoint.h"
 
 #define NEW_LINK "Press Enter where \"ppn web\" is running, and open the new link."
 

@@ -18,12 +18,11 @@
  * A script in a browser can add PPN-Client to a request for its own site, but cannot leave out the
  * Origin header of a change. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/name.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/name.h"
+#include "lib/base/time.h"
 #include "web/core/web_route.h"
 
 enum {

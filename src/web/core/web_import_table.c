@@ -3,8 +3,7 @@
 
 #include <string.h>
 
-#include "base/name.h"
-#include "base/text.h"
+#include "lib/base/name.h"
 
 struct web_import_row *web_import_find(struct web_import_table *table, uint64_t account,
                                        const char *id)

@@ -19,12 +19,11 @@
  *
  * docs/internals/web.md has the failures. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
 
 enum {
     WEB_IMPORTS_MAX = 16,     /* when the table is full, a new import replaces the oldest result */

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 
 enum { DIGITS_MAX = 15, SWITCHING_PROTOCOLS = 101, NO_CONTENT = 204 };
 

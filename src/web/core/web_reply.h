@@ -3,11 +3,10 @@
 
 /* Reads one HTTP/1.1 answer of ppn-node or of a command, in pieces of any size. Pure. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { WEB_REPLY_LINE_MAX = 1023, WEB_REPLY_TYPE_MAX = 63 };
 

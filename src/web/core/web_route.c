@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/api_route.h"
+#include "lib/base/id.h"
 #include "web/core/web_commands.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -37,22 +38,13 @@ const char *web_right_name(enum web_right right)
     return names[right];
 }
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 /* Escapes are allowed, so that ppn-node can explain what is wrong with a name that a user typed. */
 static bool escape_valid(const char *at)
 {
-    int high = hex_value(at[1]), low = high < 0 ? -1 : hex_value(at[2]);
-    int value = high * 16 + low;
-    return low >= 0 && value >= ' ' && value != 0x7f &&
-           strchr(ALPHANUMERIC "-._~/\\%?#", value) == NULL;
+    uint8_t value = 0;
+    if (at[1] == '\0' || ppn_unhex((char[]){at[1], at[2], '\0'}, &value, 1) != PPN_OK)
+        return false;
+    return value >= ' ' && value != 0x7f && strchr(ALPHANUMERIC "-._~/\\%?#", value) == NULL;
 }
 
 bool web_target_valid(const char *target)

@@ -7,7 +7,6 @@
  * against those bytes, and the same bytes go to ppn-node. So ppn-web and ppn-node always select the
  * same route. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { WEB_TARGET_MAX = 1023 }; /* path and query */

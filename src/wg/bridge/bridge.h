@@ -5,9 +5,9 @@
 
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_loop.h"
 #include "wg/bridge/control.h"
 
 struct bridge_pipe;
@@ -20,7 +20,7 @@ void bridge_pipe_report(struct bridge_pipe *pipe, const struct bridge_report *re
 
 struct bridge_serve_config {
     uint16_t port;      /* TCP, every address; 0: `behind` is used */
-    const char *behind; /* a UNIX socket where a proxy passes connections on (os/os_proxied.h) */
+    const char *behind; /* a UNIX socket where a proxy passes connections on (lib/os/os_proxied.h) */
     uint32_t proxy;     /* the group that may connect there */
     uint16_t wireguard; /* UDP port of this machine's node */
     uint16_t relay_first, relay_last;

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "os/os_udp.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_udp.h"
 #include "wg/bridge/bridge.h"
 #include "wg/bridge/link.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 enum {
     LOCAL_MAX = 288, /* ports in use at once: enough if all peers are reached through the relay */

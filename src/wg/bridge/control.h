@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 
 enum { BRIDGE_CONTROL_FD = 3, BRIDGE_TEXT = 96, BRIDGE_REPORT = 10 * 8 + BRIDGE_TEXT };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "wg/bridge/fallback.h"
 
-#include "base/assert.h"
-#include "base/endpoint.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
 
 _Static_assert(FALLBACK_DOUBT_MS + FALLBACK_ASKS * FALLBACK_ASK_MS < 10000,
                "a blocked network is left in 10 s");

@@ -23,9 +23,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/facts.h"
-#include "base/id.h"
-#include "base/time.h"
+#include "lib/model/facts.h"
+#include "lib/base/id.h"
+#include "lib/base/time.h"
 
 enum {
     FALLBACK_RELAYS_MAX = 8,

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 enum { WIREGUARD_DATA = 4 };
 

@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/slice.h"
-#include "base/time.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
 
 enum {
     BRIDGE_VERSION = 1,

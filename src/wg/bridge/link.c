@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_stream.h"
 
 enum {
     CONNECT_S = 5,

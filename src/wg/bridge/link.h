@@ -8,9 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "os/os_loop.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/os/os_loop.h"
 #include "wg/bridge/frame.h"
 #include "wg/bridge/tls.h"
 

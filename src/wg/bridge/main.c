@@ -5,13 +5,13 @@
  * know the members and does not read the packets. See frame.h and tcp_limits.h. */
 
 #include <errno.h>
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/os_address.h"
-#include "os/os_options.h"
-#include "os/os_process.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_process.h"
 #include "wg/bridge/bridge.h"
 #include "wg/bridge/frame.h"
 
@@ -43,7 +43,7 @@ static bool parse(int argc, char **argv, struct options *o)
         {"proxy", required_argument, NULL, 'x'},       {NULL, 0, NULL, 0}};
     int option;
     bool fine = true;
-    while (fine && (option = os_getopt("ppn-bridge", argc, argv, "", options, NULL)) != -1) {
+    while (fine && (option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         fine = (option == 'p' && parse_number(optarg, UINT16_MAX, &o->port)) ||
                (option == 'w' && parse_number(optarg, UINT16_MAX, &o->wireguard)) ||
                (option == 'f' && parse_number(optarg, UINT16_MAX, &o->first)) ||

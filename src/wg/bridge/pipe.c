@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 
-#include "base/assert.h"
-#include "os/os_stream.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_stream.h"
 #include "wg/bridge/bridge.h"
 
 struct bridge_pipe {

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "os/os_process.h"
-#include "os/os_proxied.h"
-#include "os/os_stream.h"
-#include "os/os_udp.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_proxied.h"
+#include "lib/os/os_stream.h"
+#include "lib/os/os_udp.h"
 #include "wg/bridge/bridge.h"
 #include "wg/bridge/link.h"
 #include "wg/bridge/tcp_limits.h"

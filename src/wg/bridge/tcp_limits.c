@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
 #include "wg/bridge/frame.h"
 
 void tcp_limits_init(struct tcp_limits *limits, const struct tcp_limits_config *config)

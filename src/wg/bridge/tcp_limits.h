@@ -23,8 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/facts.h"
-#include "base/time.h"
+#include "lib/model/facts.h"
+#include "lib/base/time.h"
 
 enum {
     TCP_LIMITS_SLOTS = 384,    /* connections and reserved ports */

@@ -8,7 +8,7 @@
 #include <openssl/x509.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 enum { CERTIFICATE_LIFE_S = 10 * 365 * 86400 };
 

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 
 enum { TLS_PLAIN_MAX = 16384 }; /* of one record, RFC 8446 section 5.1 */
 

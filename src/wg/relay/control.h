@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/slice.h"
 #include "wg/relay/relay.h"
 
 enum {

@@ -5,7 +5,6 @@
  * key is a hash of that public key, and cannot decrypt anything. The relay uses it only to filter
  * floods, and the server's WireGuard checks it again. Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { WG_MAC1_KEY_SIZE = 32, WG_INITIATION_SIZE = 148 };

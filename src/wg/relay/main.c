@@ -6,6 +6,7 @@
  * It has no WireGuard key, no identity and no log. wg/relay/relay.h makes the decisions. */
 
 #include <errno.h>
+#include <getopt.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +14,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "os/os_batch.h"
-#include "os/os_clock.h"
-#include "os/os_loop.h"
-#include "os/os_options.h"
-#include "os/os_process.h"
-#include "os/os_random.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_batch.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_random.h"
 #include "wg/relay/control.h"
 #include "wg/relay/relay_vpn.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 enum { EXIT_USAGE = 2, STATS_MS = 1000, USE_MAX = 512, FILES_WANTED = 2048 };
 
@@ -375,7 +375,7 @@ static bool parse(int argc, char **argv, struct shell *shell)
     uint64_t port = 0, first = 0, mailboxes = 0;
     int option;
     bool fine = true;
-    while (fine && (option = os_getopt("ppn-relay", argc, argv, "", options, NULL)) != -1) {
+    while (fine && (option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         fine = (option == 'p' && parse_number(optarg, 10, UINT16_MAX, &port)) ||
                (option == 'f' && parse_number(optarg, 10, UINT16_MAX, &first)) ||
                (option == 'm' && parse_number(optarg, 10, RELAY_MAILBOXES_MAX, &mailboxes)) ||

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "wg/relay/relay_internal.h"
 
 static uint32_t *filled(uint32_t count)

@@ -25,10 +25,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/limits.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/limits.h"
+#include "lib/base/time.h"
 
 enum {
     RELAY_MAILBOXES_MAX = 1024,
@@ -46,7 +46,7 @@ _Static_assert(RELAY_BINDS_MAX / RELAY_MAILBOXES_MAX >= 64,
 _Static_assert(RELAY_MAILBOXES_DEFAULT *RELAY_MAILBOXES_DEFAULT <= RELAY_BINDS_MAX,
                "with the default, every member can be bound to every other");
 
-/* A member that may use the relay: its tag (wire/path.h) and the key that its packets to the relay
+/* A member that may use the relay: its tag (pool/wire/path.h) and the key that its packets to the relay
  * are authenticated with. The core keeps the key for its shell and computes nothing with it. */
 struct relay_member {
     uint64_t tag;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
+#include "lib/base/assert.h"
+#include "lib/model/endpoint.h"
 #include "wg/relay/relay_internal.h"
 
 static uint32_t *pair_bucket(const struct relay *relay, uint32_t member, uint32_t to)

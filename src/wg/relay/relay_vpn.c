@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/endpoint.h"
-#include "base/hash.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
+#include "lib/model/endpoint.h"
 #include "wg/relay/mac1.h"
 #include "wg/relay/relay_internal.h"
 

@@ -29,7 +29,7 @@
  *   strangers send initiations      their mac1 is wrong, so they use up no limit
  *   valid initiations flood it      each source is limited, and connected devices stay connected */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "wg/relay/relay.h"
 
 #define RELAY_VPN_TAG UINT64_MAX

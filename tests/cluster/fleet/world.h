@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/random.h"
-#include "fleet/fleet.h"
+#include "lib/base/random.h"
+#include "pool/fleet/fleet.h"
 
 enum { WORLD_NODES_MAX = 5, WORLD_REQUESTS_MAX = 8, WORLD_NEWS_MAX = 64 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "../../support/fleet_view.h"
-#include "fleet/fleet_internal.h"
+#include "pool/fleet/fleet_internal.h"
 #include "world_internal.h"
 
 /* The cause of a step, for the trace. It is the event that the core gets. For a timer it is the

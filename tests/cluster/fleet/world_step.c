@@ -5,7 +5,7 @@
 
 #include "../../support/chance.h"
 #include "../../support/fleet_view.h"
-#include "base/hash.h"
+#include "lib/base/hash.h"
 #include "world_internal.h"
 
 void __attribute__((format(printf, 2, 3))) world_wrong(struct world *world, const char *format, ...)

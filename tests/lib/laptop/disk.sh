@@ -22,7 +22,7 @@ two_disks_story() {
     step_s=600 await_member
     id=$(os_node .id)
     os_node '.disk_total_bytes > 10e9' >/dev/null || fail "the VMs have the small disk: $(os_node .)"
-    run_books attic --copy-on n1
+    run_books attic --replica-on n1
     patiently on n1 ppn protect books || fail "no replica"
     inside 'findmnt -no SOURCE -T /var/lib/ppn/vms/*/disk.qcow2' | contains /dev/mapper/vms || fail "books is not on the second disk"
     [ "$(blkid -p -O 1M -o value -s TYPE "$work/other.raw")" != ext4 ] || fail "the second disk is not encrypted"

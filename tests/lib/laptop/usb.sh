@@ -32,7 +32,7 @@ laptop_usb() {
     usb_plug_stick licence1 1 LICENCE
     usb_plug_stick photos 2 PHOTOS
     screen command device_add '{"driver": "usb-kbd", "id": "usb-keys", "port": "3"}' || fail "no keyboard"
-    run_vm reader attic reader --memory 64M --disk 128M --allow-emulation --no-copy
+    run_vm reader attic reader --memory 64M --disk 128M --allow-emulation --no-replica
 
     say "the keyboard and a mounted disk stay with the machine"
     await "the disk can be mounted" inside 'mkdir -p /run/photos && mount /dev/disk/by-id/usb-*PHOTOS-0:0 /run/photos'

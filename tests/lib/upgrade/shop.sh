@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash disable=SC2154,SC2317 # the libraries set the variables, and within calls functions
-# After rolling-upgrade.sh: thin disks, data disks, tags, scrubs, recovery points, alarms and backups of the pool's settings.
+# After office.sh: thin disks, data disks, tags, scrubs, recovery points, alarms and backups of the pool's settings.
 # The thin VM "shop" runs on n1, whose disk must be worn, and has its replica and a recovery point on n3.
 # shellcheck source=tests/lib/recovery-points.sh
 . "$root/tests/lib/recovery-points.sh"

@@ -1,7 +1,7 @@
 # The admission core once more, with a switch in each rule (mutants.cmake), under random histories.
 # The test long_admission has the full count and the mutants; each mutant must be noticed by the model,
 # and by the invariants alone.
-set(core ${PROJECT_SOURCE_DIR}/src/admission)
+set(core ${PROJECT_SOURCE_DIR}/src/pool/admission)
 file(GLOB sources CONFIGURE_DEPENDS ${core}/*.c)
 set(rules authority.c fold.c accept.c members.c fold_incremental.c rights.c validity.c guests.c devices.c vms.c)
 list(TRANSFORM rules PREPEND ${core}/ OUTPUT_VARIABLE originals)
@@ -15,7 +15,7 @@ add_executable(ppn-admission-property
     property.c invariants.c invariants_authority.c invariants_guests.c invariants_play.c picture.c world.c model.c model_authority.c
     model_fold.c ${copies} ${sources} ${CMAKE_CURRENT_BINARY_DIR}/mutants/mutants.h)
 target_include_directories(ppn-admission-property PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/mutants)
-target_link_libraries(ppn-admission-property PRIVATE ppn_flags ppn_base PkgConfig::SODIUM)
+target_link_libraries(ppn-admission-property PRIVATE ppn_flags ppn_model PkgConfig::SODIUM)
 if(PPN_SANITIZE OR PPN_COVERAGE)
     ppn_check(sim_admission_small COMMAND ppn-admission-property --dags 100)
 else()

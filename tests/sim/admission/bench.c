@@ -4,11 +4,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/admin_log.h"
-#include "admission/author.h"
-#include "admission/sync.h"
-#include "base/assert.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/admin_log.h"
+#include "pool/admission/author.h"
+#include "pool/admission/sync.h"
+#include "lib/base/assert.h"
 
 /* ppn-admission-bench [ENTRIES]: how fast the log checks, folds, grows and syncs, against the bare
  * signature check of the same run. One line "name value unit" each.

@@ -27,7 +27,7 @@
  *   16 only a member with the right `operate` says who has a VM; of several such entries one with the
  *      highest attempt decides, and one that frees the VM beats the others of that attempt */
 
-#include "admission/state.h"
+#include "pool/admission/state.h"
 #include "world.h"
 
 enum { INVARIANTS = 16 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/author.h"
-#include "base/assert.h"
+#include "pool/admission/author.h"
+#include "lib/base/assert.h"
 #include "invariants.h"
 #include "picture.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/author.h"
-#include "admission/sync.h"
-#include "base/assert.h"
+#include "pool/admission/author.h"
+#include "pool/admission/sync.h"
+#include "lib/base/assert.h"
 #include "invariants.h"
 
 /* The invariants that need more than one log: groups of entries that meet (13), other clocks (14),

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "admission/request.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/request.h"
 #include "model_authority.h"
 
 static bool has(uint64_t mask, uint32_t index)

@@ -3,13 +3,13 @@
 
 /* The rules of the log a second time, in the simplest way: at most 64 entries, a set of ancestors
  * is a 64-bit mask, and every question is answered from scratch, as docs/internals/admission.md says. After
- * any order of delivery the real log must give the same answers. Shares no code with src/admission
+ * any order of delivery the real log must give the same answers. Shares no code with src/pool/admission
  * but the encoder. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admission/admission.h"
+#include "pool/admission/admission.h"
 
 enum { MODEL_ENTRIES = 64, MODEL_KEYS = 32 };
 #define MODEL_NEVER UINT64_MAX

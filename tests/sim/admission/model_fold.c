@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "model_authority.h"
 
 struct state {

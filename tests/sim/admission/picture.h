@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admission/admission.h"
-#include "base/assert.h"
+#include "pool/admission/admission.h"
+#include "lib/base/assert.h"
 
 enum { PICTURE_FACTS = 64, PICTURE_KEYS = 64 };
 

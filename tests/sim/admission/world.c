@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admission/blocks.h"
-#include "admission/request.h"
-#include "base/assert.h"
-#include "base/hash.h"
+#include "pool/admission/blocks.h"
+#include "pool/admission/request.h"
+#include "lib/base/assert.h"
+#include "lib/base/hash.h"
 #include "model_authority.h"
 
 /* Keys by number: roots, admins, recovery keys, nodes, invites. */

@@ -5,7 +5,7 @@
  * other's entries. Each new entry names the entries as parents that its author knows, or pretends
  * to know. */
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "model.h"
 
 enum {

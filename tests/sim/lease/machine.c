@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Models what src/failover, the fence, replicas and takeovers do around the cores. */
+/* Models what src/services/failover, the fence, replicas and takeovers do around the cores. */
 
 #include <stddef.h>
 

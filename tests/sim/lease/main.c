@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "../assertion.h"
 #include "mutants.h"
 #include "world.h"
 
@@ -22,6 +23,7 @@ static bool all_hold(uint64_t first, uint64_t worlds)
         printf("FAILED: a story: %s\n", broken);
     uint64_t seed = first;
     for (; seed < first + worlds && broken == NULL; seed++) {
+        assertion_seed = seed;
         broken = world_play(seed, &counts);
         if (broken != NULL)
             printf("FAILED: %s; again with: ppn-lease-sim 1 %" PRIu64 "\n", broken, seed);

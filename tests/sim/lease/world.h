@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One VM and four machines with the real cores of src/failover/core, in steps of 200 ms.
+/* One VM and four machines with the real cores of src/services/failover/core, in steps of 200 ms.
  *
  * For some minutes any fault can happen: cut links, lost, late and duplicated messages, power loss,
  * sleep, daemons that hang, crash or stop, full and slow disks, failed takeovers, stops, moves and
@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "failover/core/owner.h"
-#include "failover/core/voter.h"
+#include "services/failover/core/owner.h"
+#include "services/failover/core/voter.h"
 
 enum { MACHINES = 4, TICK_MS = 200, TICKS_PER_S = 1000 / TICK_MS, PACKETS_MAX = 2048, SLOTS = 256 };
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "../assertion.h"
 #include "mutants.h"
 #include "world.h"
 
@@ -18,6 +19,7 @@ static bool all_hold(uint64_t first, uint64_t worlds)
 {
     uint64_t moved = 0, live = 0;
     for (uint64_t seed = first; seed < first + worlds; seed++) {
+        assertion_seed = seed;
         struct outcome outcome = world_play(seed);
         if (outcome.broken != NULL) {
             printf("FAILED: %s. Again: ppn-move-sim 1 %" PRIu64 "\n", outcome.broken, seed);

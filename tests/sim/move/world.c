@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "world.h"
 
-#include "base/random.h"
-#include "move/core/move_source.h"
-#include "move/core/move_target.h"
+#include "lib/base/random.h"
+#include "services/move/core/move_source.h"
+#include "services/move/core/move_target.h"
 
 /* A disk is the number of its last write. The target's is complete if it has every write up to that. */
 

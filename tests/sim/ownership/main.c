@@ -8,7 +8,7 @@
 #include "world.h"
 
 /* ppn-ownership-sim WORLDS [FIRST-SEED]: plays these worlds, by default new ones each time. Then it
- * breaks each rule of src/ownership, and looks for a world or else a story that notices. */
+ * breaks each rule of src/pool/ownership, and looks for a world or else a story that notices. */
 
 enum { MUTANT_WORLDS = 50, MUTANT_WORLDS_MAX = 20000 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
-#include "ownership/record.h"
+#include "pool/ownership/record.h"
 #include "world_internal.h"
 
-/* Drives the two cores of src/move/core. A disk is one number, so layers need no more than a count;
+/* Drives the two cores of src/services/move/core. A disk is one number, so layers need no more than a count;
  * tests/sim/move looks inside them. */
 
 static const struct ppn_failure failed = {.code = PPN_ERROR_CLOSED, .text = "it failed"};

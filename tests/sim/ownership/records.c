@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/rights.h"
-#include "ownership/record.h"
+#include "lib/model/rights.h"
+#include "pool/ownership/record.h"
 #include "world_internal.h"
 
 static const struct ppn_request_id vm = {{0}};

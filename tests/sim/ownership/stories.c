@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <stddef.h>
 
-#include "base/rights.h"
-#include "ownership/ownership.h"
+#include "lib/model/rights.h"
+#include "pool/ownership/ownership.h"
 #include "world.h"
 
 static const struct ppn_ownership_record moved = {.epoch = 2,

@@ -2,7 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "ownership/record.h"
+#include "pool/ownership/record.h"
 #include "world_internal.h"
 
 enum { STORM_TICKS = 600, CALM_TICKS = 600 };

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Simulates one VM on a few machines that are cut off from each other and lose power, with lost,
- * late and duplicated messages. The real cores of src/ownership and src/move/core make the
+ * late and duplicated messages. The real cores of src/pool/ownership and src/services/move/core make the
  * decisions. This code plays the disks, the network, QEMU and the users. Signatures are assumed to
  * be unforgeable.
  *

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "base/random.h"
-#include "move/core/move_source.h"
-#include "move/core/move_target.h"
-#include "ownership/ownership.h"
-#include "ownership/table.h"
+#include "lib/base/random.h"
+#include "pool/ownership/ownership.h"
+#include "pool/ownership/table.h"
+#include "services/move/core/move_source.h"
+#include "services/move/core/move_target.h"
 #include "world.h"
 
 enum { NODES = 4, RENTED = NODES - 1, MESSAGES_MAX = 256, LOG_ENTRIES = 5 };

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "../assertion.h"
 #include "mutants.h"
 #include "world.h"
 
@@ -18,6 +19,7 @@ static bool all_hold(uint64_t first, uint64_t worlds)
 {
     struct tally sum = {0};
     for (uint64_t seed = first; seed < first + worlds; seed++) {
+        assertion_seed = seed;
         const char *broken = world_play(seed, &sum);
         if (broken != NULL) {
             printf("FAILED: %s. Again: ppn-replica-sim --no-mutants 1 %" PRIu64 "\n", broken, seed);

@@ -87,7 +87,7 @@ void target_order(struct world *world, struct machine *machine, const struct mes
 
 void target_reserve(struct world *world, struct machine *machine)
 {
-    machine->target.reserved = true;
+    replica_target_reserve(&machine->target);
     machine->reserved_until_ms = world->now_ms + within(world, 20000);
     begin(world, machine, replica_target_invalidate_ticket(&machine->target));
 }

@@ -12,9 +12,9 @@
  *   - a target that is briefly away stays the target, and a forbidden machine gets no data;
  *   - when the faults have ended, exactly one replica is left, and it is current. */
 
-#include "base/random.h"
-#include "replica/core/replica_choice.h"
-#include "replica/core/replica_target.h"
+#include "lib/base/random.h"
+#include "vm/replica/core/replica_choice.h"
+#include "vm/replica/core/replica_target.h"
 
 struct tally {
     uint64_t increments, resyncs, fulls, slices, drops, handovers;

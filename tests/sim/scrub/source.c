@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "world.h"
 
 struct scrub_sum scrub_sum_of(const uint8_t *block)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* The replica's machine, as in vm_replica_check.c, vm_replica_apply.c and routes_replica.c. */
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 #include "world.h"
 
 void target_scrub(struct world *world)

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 enum { EVENTS = 600, STEPS_MAX = 200 };
 

@@ -16,7 +16,7 @@
 
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/core/vm_recovery_point.h"
 #include "vm/scrub/core/scrub_case.h"
 #include "vm/stream/vm_stream_verify.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* What failover/lease_owned.c and lease_voters.c do around their cores. */
+/* What services/failover/lease_owned.c and lease_voters.c do around their cores. */
 
 #include "world.h"
 

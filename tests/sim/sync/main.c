@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "../assertion.h"
 #include "mutants.h"
 #include "world.h"
 
@@ -38,6 +39,7 @@ static bool all_hold(uint64_t worlds, uint64_t first)
     struct tally tally = {0};
     uint64_t failed = 0;
     for (uint64_t seed = first; seed < first + worlds; seed++) {
+        assertion_seed = seed;
         const char *broken = world_play(seed, worlds == 1, &tally);
         if (broken != NULL)
             printf("FAILED: %s. Again: ppn-sync-sim 1 %" PRIu64 "\n", broken, seed);

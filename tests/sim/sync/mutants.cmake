@@ -3,11 +3,11 @@
 cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
-set(sync replica/core/replica_sync.c)
+set(sync vm/replica/core/replica_sync.c)
 set(sender vm/write_log/core/write_log_sender.c)
 set(scan vm/write_log/core/write_log_scan.c)
-set(owner failover/core/owner.c)
-set(voter failover/core/voter.c)
+set(owner services/failover/core/owner.c)
+set(voter services/failover/core/voter.c)
 
 mutant(status-of-this-log)
 without(${sync} "(@sender->log == sync->order.log@ && !sender->live)" true)

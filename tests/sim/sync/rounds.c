@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The source's rounds: what replica/sender.c does, with a disk that knows the changes since two points. */
+/* The source's rounds: what services/replica/sender.c does, with a disk that knows the changes since two points. */
 
 #include "world.h"
 

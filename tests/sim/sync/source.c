@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The daemon of the VM's machine: what replica/sender_sync.c and vm/host/vm_write_log.c do. */
+/* The daemon of the VM's machine: what services/replica/sender_sync.c and vm/host/control/vm_write_log.c do. */
 
 #include "world.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The daemon of another machine: what replica/target.c, target_log.c and a takeover do. */
+/* The daemon of another machine: what services/replica/target.c, target_log.c and a takeover do. */
 
 #include "world.h"
 
@@ -129,7 +129,7 @@ void target_take_over(struct world *world, struct machine *machine, bool automat
         return;
     }
     trace(world, "%d begins a takeover, automatic: %d", machine->index, automatic);
-    machine->target.reserved = true;
+    replica_target_reserve(&machine->target);
     machine->takeover = (struct takeover){
         .stage = TAKEOVER_RESERVED, .automatic = automatic, .due_ms = after(world, 1000, 8000)};
     receiver_stop(world, machine);
@@ -162,7 +162,7 @@ static void end_takeover(struct world *world, struct machine *machine)
     if (takeover->automatic)
         lease_voter_failed(&machine->voter, instant_of(world, machine->index));
     machine->takeover.stage = TAKEOVER_NONE;
-    machine->target.reserved = false;
+    replica_target_release(&machine->target);
 }
 
 static void step_takeover(struct world *world, struct machine *machine)

@@ -9,12 +9,12 @@
  * The guest has no fence, so that only the sender holds it back. Clocks do not drift, and a first
  * replica has no slices: the simulators of leases and of replicas cover those. */
 
-#include "base/random.h"
-#include "failover/core/owner.h"
-#include "failover/core/voter.h"
-#include "replica/core/replica_source.h"
-#include "replica/core/replica_sync.h"
-#include "replica/core/replica_target.h"
+#include "lib/base/random.h"
+#include "services/failover/core/owner.h"
+#include "services/failover/core/voter.h"
+#include "vm/replica/core/replica_source.h"
+#include "vm/replica/core/replica_sync.h"
+#include "vm/replica/core/replica_target.h"
 #include "vm/write_log/core/write_log_scan.h"
 #include "vm/write_log/core/write_log_sender.h"
 

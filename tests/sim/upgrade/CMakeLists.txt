@@ -1,5 +1,5 @@
 # The core of upgrades, with a switch in each rule (mutants.cmake), in random pools.
-set(core ${PROJECT_SOURCE_DIR}/src/upgrade/core)
+set(core ${PROJECT_SOURCE_DIR}/src/services/upgrade/core)
 set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 add_custom_command(OUTPUT ${mutants}/upgrade.c ${mutants}/mutants.h
     COMMAND ${CMAKE_COMMAND} -DFROM=${core} -DTO=${mutants} -P ${CMAKE_CURRENT_SOURCE_DIR}/mutants.cmake

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "mutants.h"
-#include "upgrade/core/upgrade.h"
+#include "services/upgrade/core/upgrade.h"
 
 enum { MACHINES_MAX = 5, APPROVALS_MAX = 16, STEPS = 6000, WATCHDOG = 60, MUTANT_SEEDS = 5000 };
 enum quality { GOOD, NO_BOOT, NO_NETWORK, REFUSED, WITHDRAWN };
@@ -96,7 +96,6 @@ static struct upgrade_view view_of(unsigned index)
     bool own = m->task != NO_TASK && ppn_request_id_equal(&m->task_id, &m->record.task);
     for (unsigned i = 0; i + 1 < w.count; i++) {
         m->daemon.peers[i].id = id_of(i + (i >= index));
-        m->daemon.peers[i].voter = true;
     }
     w.tasks++;
     return (struct upgrade_view){

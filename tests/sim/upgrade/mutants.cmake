@@ -1,7 +1,7 @@
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 mutant("half of the votes are enough")
-without(upgrade.c "2 * votes > voters" "2 * votes >= voters")
+without(upgrade.c "2 * votes > view->peer_count + 1" "2 * votes > view->peer_count")
 mutant("silence frees a vote")
 without(upgrade.c "(@!peer->recorded@ ||" "false")
 mutant("a vote for an earlier claim counts")

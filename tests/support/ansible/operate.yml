@@ -2,7 +2,7 @@
   gather_facts: false
   vars:
     wanted:
-      by-ansible: {image: halting, memory: 32M, disk: 128M, allow_emulation: true, copy: false, tags: [made-by-ansible]}
+      by-ansible: {image: halting, memory: 32M, disk: 128M, allow_emulation: true, replica: false, tags: [made-by-ansible]}
       web: {tags: [role=web]}
   tasks:
     - {ppn.pool.apply: {vms: "{{ wanted }}"}, check_mode: true, register: checked}

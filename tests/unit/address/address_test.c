@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "address/core/ports.h"
-#include "address/core/search.h"
-#include "wire/facts.h"
+#include "pool/wire/facts.h"
+#include "services/address/core/ports.h"
+#include "services/address/core/search.h"
 
 #define AT(n) {{[10] = 0xff, 0xff, 203, 0, 113, (n)}, 51820}
 

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "address/core/discovery.h"
-#include "base/endpoint.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "lib/model/endpoint.h"
+#include "services/address/core/discovery.h"
 
 #define AT(n) ((struct ppn_endpoint){{[10] = 0xff, 0xff, 192, 168, 178, (n)}, 51820})
 

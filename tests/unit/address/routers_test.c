@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "address/core/routers.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "services/address/core/routers.h"
 
 enum { OFFICE = 1, HOTEL, NEW, ROUTER_VM, SILENT, HIDDEN }; /* fingerprints */
 enum { NETWORK = 0x0a000000, BRANCH = 0x0a000100 };

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <sys/mount.h>
 
-#include "address/lan_link.h"
-#include "encryption/keys/router.h"
-#include "os/os_net_tunnel.h"
-#include "os/os_process.h"
+#include "lib/os/os_net_tunnel.h"
+#include "lib/os/os_process.h"
+#include "node/keys/router.h"
+#include "services/address/lan_link.h"
 
 static const struct ppn_hash pool = {{1}};
 static struct node_router router;

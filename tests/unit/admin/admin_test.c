@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "admission/admin/admin_key.h"
-#include "admission/admin/admin_log.h"
-#include "admission/admin/last_signed.h"
-#include "admission/author.h"
+#include "pool/admission/admin/admin_key.h"
+#include "pool/admission/admin/admin_log.h"
+#include "pool/admission/admin/last_signed.h"
+#include "pool/admission/author.h"
 
 static char directory[64];
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admin/admin_log.h"
-#include "admission/admin/partly_signed.h"
+#include "pool/admission/admin/admin_log.h"
+#include "pool/admission/admin/partly_signed.h"
 
 /* Three keys of which two must sign, in two places. */
 

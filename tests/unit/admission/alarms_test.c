@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/query_alarms.h"
+#include "pool/admission/query_alarms.h"
 #include "fixture.h"
 
 static struct fixture start(void)

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "admission/author.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/author.h"
 
 /* Reaches every limit of the log: the refusal names the limit and changes nothing. The signatures
  * are stubs, so that a test can fill a log. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/demotions.h"
-#include "admission/passkeys.h"
-#include "base/endpoint.h"
+#include "pool/admission/demotions.h"
+#include "pool/admission/passkeys.h"
+#include "lib/model/endpoint.h"
 #include "fixture.h"
 
 static struct admission_made add(struct fixture *f, struct admission_keypair *by, uint8_t key,

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "admission/entry.h"
+#include "pool/admission/entry.h"
 
 static struct admission_entry sample(void)
 {

@@ -5,8 +5,8 @@
 
 #include <criterion/criterion.h>
 
-#include "admission/admission.h"
-#include "admission/author.h"
+#include "pool/admission/admission.h"
+#include "pool/admission/author.h"
 
 enum { T0 = 1700000000 };
 

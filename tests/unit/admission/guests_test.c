@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "admission/blocks.h"
+#include "pool/admission/blocks.h"
 
 #include <string.h>
 

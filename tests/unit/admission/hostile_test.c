@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "admission/state.h"
-#include "base/rights.h"
+#include "pool/admission/state.h"
+#include "lib/model/rights.h"
 #include "fixture.h"
 
 /* What a rented machine in wrong hands can do to the log with its own node key. */

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/join_limits.h"
-#include "base/random.h"
+#include "pool/admission/join_limits.h"
+#include "lib/base/random.h"
 
 /* All connections to a join port so far. */
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #include "../../support/entries.h"
 #include "../../support/log_sync.h"
-#include "admission/state.h"
+#include "pool/admission/state.h"
 #include "fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/sync.h"
+#include "pool/admission/sync.h"
 
 Test(joining, an_admitted_node_is_a_member_with_its_own_address)
 {

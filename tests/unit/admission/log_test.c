@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "admission/explain.h"
+#include "pool/admission/explain.h"
 
 Test(log, entries_in_reverse_order_wait_for_their_parents)
 {

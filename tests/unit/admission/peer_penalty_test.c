@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/peer_penalty.h"
+#include "pool/admission/peer_penalty.h"
 
 static struct admission_peer_penalties penalties;
 

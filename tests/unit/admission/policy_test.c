@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "admission/explain.h"
+#include "pool/admission/explain.h"
 #include "fixture.h"
 
 /* Quorums that change, and what seals say. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "admission/recovery.h"
 #include "fixture.h"
+#include "pool/admission/recovery.h"
 
 static bool is_recovery_key(const struct fixture *f, uint8_t number)
 {

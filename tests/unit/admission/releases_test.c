@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "admission/releases.h"
 #include "fixture.h"
+#include "pool/admission/releases.h"
 
 static struct admission_made approval(struct fixture *f, struct admission_keypair *by, uint8_t name)
 {

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/keyfile.h"
-#include "admission/member_name.h"
-#include "admission/paper.h"
-#include "admission/request.h"
-#include "admission/token.h"
-#include "admission/words.h"
+#include "pool/admission/keyfile.h"
+#include "pool/admission/member_name.h"
+#include "pool/admission/paper.h"
+#include "pool/admission/request.h"
+#include "pool/admission/token.h"
+#include "pool/admission/words.h"
 
 Test(text, a_token_survives_paste_and_every_typing_error_is_noticed)
 {

@@ -2,10 +2,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/vm.h"
-#include "monitor/send/channel.h"
-#include "monitor/send/smart.h"
-#include "monitor/send/updates.h"
+#include "lib/model/vm.h"
+#include "services/monitor/send/channel.h"
+#include "services/monitor/send/smart.h"
+#include "services/monitor/send/updates.h"
 
 static json_t *parse(const char *quoted)
 {

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/random.h"
-#include "monitor/core/alert_codec.h"
-#include "monitor/core/message.h"
+#include "lib/base/random.h"
+#include "services/monitor/core/alert_codec.h"
+#include "services/monitor/core/message.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, MANY = 2 * ALERT_LEDGER_MAX };
 

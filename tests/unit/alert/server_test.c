@@ -6,10 +6,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/random.h"
-#include "input/text.h"
-#include "monitor/send/reply.h"
-#include "monitor/send/webhook.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/monitor/send/reply.h"
+#include "services/monitor/send/webhook.h"
 
 #define GENERIC "{'subject':'S','pool':'shop','text':'a <!b>\\n\\nc\\n'"
 #define DISCORD                                                                                    \

@@ -4,13 +4,13 @@
 #include <stdio.h>
 
 #include "../admission/fixture.h"
-#include "base/random.h"
 #include "daemon/shared_kinds.h"
+#include "lib/base/random.h"
+#include "lib/os/os_file.h"
 #include "node/membership/shared_sync.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
-#include "os/os_file.h"
-#include "wire/peer.h"
+#include "pool/wire/peer.h"
 
 #define REPLACES(type, name, ...)                                                                  \
     type __wrap_##name(__VA_ARGS__);                                                               \
@@ -321,19 +321,39 @@ Test(shared, a_full_pool_has_space_for_its_own_settings_and_then_for_blocks)
     cr_expect_str_eq(get(BEE, "person/3000"), "changed");
 }
 
-Test(shared, an_older_member_keeps_its_reserve_until_it_is_upgraded)
+Test(shared, a_record_under_its_earlier_key_is_read_and_then_replaced)
 {
-    const struct wire_peer_frame legacy = {.kind = WIRE_PEER_SHARED_SUMMARY,
-                                           .shared = ppn_slice("\x93\x01\xc4\x00\xc3", 5)};
+    const struct ppn_slice key = ppn_slice("shared:a", 8), earlier = ppn_slice("shared:~a", 9);
+    struct machine *ant = &machines[ANT];
+    struct store_batch batch;
+    uint8_t record[1024];
+    size_t size = 0;
+
     machines[BEE].off = machines[CAT].off = machines[RENTED].off = true;
-    cr_assert_eq(
-        node_shared_sync_frame(machines[ANT].sync, &machines[BEE].pool.identity.id, &legacy),
+    cr_assert_eq(set(ANT, "a", "first", NODE_SHARED_ALL), PPN_OK);
+    cr_assert_eq(store_get_copy(ant->pool.store, STORE_META, key, record, sizeof(record), &size),
+                 PPN_OK);
+    store_batch_init(&batch);
+    store_batch_delete(&batch, STORE_META, key);
+    store_batch_put(&batch, STORE_META, earlier, ppn_slice(record, size));
+    cr_assert_eq(store_commit_sync(ant->pool.store, &batch), PPN_OK);
+    stop(ant);
+    start(ant);
+    cr_expect_str_eq(get(ANT, "a"), "first");
+
+    cr_assert_eq(set(ANT, "a", "second", NODE_SHARED_ALL), PPN_OK);
+    cr_expect_eq(
+        store_get_copy(ant->pool.store, STORE_META, earlier, record, sizeof(record), &size),
+        PPN_ERROR_NOT_FOUND);
+}
+
+Test(shared, a_summary_without_its_last_field_is_accepted)
+{
+    const struct wire_peer_frame summary = {.kind = WIRE_PEER_SHARED_SUMMARY,
+                                            .shared = ppn_slice("\x93\x01\xc4\x00\xc3", 5)};
+    cr_expect_eq(
+        node_shared_sync_frame(machines[ANT].sync, &machines[BEE].pool.identity.id, &summary),
         PPN_OK);
-    cr_assert_eq(fill("person/"), 960);
-    cr_expect_eq(set(ANT, "blocked-device/a", "lost", NODE_SHARED_ALL), PPN_OK);
-    machines[BEE].off = false;
-    meet(BEE, ANT);
-    cr_expect_eq(set(ANT, "person/a", "new", NODE_SHARED_ALL), PPN_OK);
 }
 
 /* ---- concurrent changes ---- */

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/json.h"
-#include "base/random.h"
-#include "monitor/core/alert_codec.h"
-#include "monitor/send/smart.h"
-#include "wire/codec.h"
+#include "lib/base/json.h"
+#include "lib/base/random.h"
+#include "pool/wire/codec.h"
+#include "services/monitor/core/alert_codec.h"
+#include "services/monitor/send/smart.h"
 
 /* Returns the wear of the row, or -1. */
 static int wear_of(json_t *row, struct alert_health *health)

@@ -15,9 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/random.h"
-#include "monitor/core/alert_codec.h"
+#include "lib/base/assert.h"
+#include "lib/base/random.h"
+#include "services/monitor/core/alert_codec.h"
 
 enum {
     NOTIFIERS = 5,

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "api/api_remote.h"
-#include "base/random.h"
+#include "lib/base/random.h"
 
 Test(remote, an_origin_keeps_every_port_but_the_default)
 {

@@ -494,7 +494,7 @@ Test(golden, nodes)
         "\"0100000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n1\","
         "\"fingerprint\":\"0100-0000-0000-0000\",\"address\":\"fd01:203:405::1\",\"state\":"
         "\"alive\",\"epoch\":0,\"incarnation\":7,\"self\":true,\"rights\":\"host,operate,relay\","
-        "\"relay\":true,\"arch\":\"x86_64\",\"runs_vms\":true,"
+        "\"arch\":\"x86_64\",\"runs_vms\":true,"
         "\"version\":\"0.1.0\",\"cpus\":4,\"vcpus_per_cpu\":4,"
         "\"memory_total_"
         "bytes\":8589934592,\"disk_total_bytes\":107374182400,\"kvm\":\"boots\",\"isolation_max\":"
@@ -503,17 +503,17 @@ Test(golden, nodes)
         "reserved_bytes\":1073741824,\"disk_free_bytes\":53687091200,\"vcpus_reserved\":1,\"load_"
         "per_mille\":250,\"vm_count\":1,\"power\":\"mains\",\"lid_closed\":false,\"throttled\":"
         "false,\"disk_failed\":false,\"ovmf\":false,\"swtpm\":false,\"clear_swap\":false,"
-        "\"labels\":{\"room\":\"attic\"}},\n{\"id\":"
+        "\"labels\":{\"room\":\"attic\"},\"vlans\":[]},\n{\"id\":"
         "\"0200000000000000000000000000000000000000000000000000000000000000\",\"name\":\"n2\","
         "\"fingerprint\":\"0200-0000-0000-0000\",\"state\":\"suspect\",\"state_detail\":\"daemon "
         "gone, machine "
         "reachable\",\"epoch\":0,\"incarnation\":3,\"self\":false,\"rights\":\"host,rented\","
-        "\"relay\":false,\"runs_vms\":true,"
+        "\"runs_vms\":true,"
         "\"cpus\":0,\"vcpus_per_cpu\":4,\"memory_total_bytes\":0,\"disk_total_"
         "bytes\":0,\"kvm\":"
         "\"none\",\"isolation_max\":\"tcg\",\"link\":\"unknown\",\"cordoned\":false,\"features\":[]"
-        ",\"memory_free_bytes\":0,\"labels\":{},\"seen_ms_ago\":2500,\"round_trip_us\":900,"
-        "\"path\":\"direct\"}]}\n");
+        ",\"memory_free_bytes\":0,\"labels\":{},\"vlans\":[],\"seen_ms_ago\":2500,"
+        "\"round_trip_us\":900,\"path\":\"direct\"}]}\n");
     api_request_release(request);
 }
 

@@ -14,7 +14,8 @@
 #include "api/api_fields.h"
 #include "api/api_json.h"
 #include "api/api_server.h"
-#include "os/os_loop.h"
+#include "lib/base/step.h"
+#include "lib/os/os_loop.h"
 
 static struct os_loop *loop;
 static uint32_t gone_count;
@@ -117,10 +118,10 @@ static void status(void *context, struct api_request *request)
                               .log_entries = 2,
                               .log_head = {{5}},
                               .uptime_ms = 61000};
-    /* Like an older daemon, it has alarms and no problems. */
     json_t *json = api_json_status(&view);
-    (void)json_object_set_new(json, "alarms", json_pack("[{ss ss ss}]", "code", "seal-conflict", "text",
-                                                        "two seals carry the number 7", "fix", "stop one of them"));
+    (void)json_object_set_new(json, "problems",
+                              json_pack("[{ss ss ss ss}]", "code", "seal-conflict", "severity", "error", "text",
+                                        "two seals carry the number 7", "fix", "stop one of them"));
     api_reply_json(request, json);
 }
 
@@ -238,8 +239,8 @@ static bool known(struct api_request *request)
         return false;
     }
     if (strcmp(vm->text, "encrypted") == 0 && asked++ == 0) {
-        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
-                        "the VM is encrypted, and n1 has not shown yet that it is at home");
+        (void)ppn_fail_with(&failure, PPN_ERROR_UNAUTHORIZED, PPN_CAUSE(NOT_HOME_YET), "try again soon");
+        api_reply_failure(request, &failure);
         return false;
     }
     if (strcmp(vm->text, "cut") == 0) {

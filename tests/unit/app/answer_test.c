@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "app/core/answer.h"
-#include "base/json.h"
-#include "input/text.h"
+#include "lib/base/json.h"
+#include "lib/input/text.h"
+#include "services/app/core/answer.h"
 
 static json_t *checked(json_t *status)
 {

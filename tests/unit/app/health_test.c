@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include "../vm/core_rig.h"
-#include "app/core/logins.h"
-#include "base/random.h"
-#include "base/vm_fields.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "lib/model/vm_fields.h"
+#include "services/app/core/logins.h"
 #include "vm/core/vm_boot_verdict.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_qmp.h"
 
 #define HEALTH(wanted) cr_expect_eq(vm_info(&vm).status.health, PPN_HEALTH_##wanted)
@@ -138,12 +138,10 @@ Test(app, an_address_is_a_scheme_and_a_port_and_nothing_else)
     }
 }
 
-Test(app, an_older_node_gets_neither_an_app_nor_a_schedule)
+Test(app, an_update_schedule_raises_the_version_of_the_record)
 {
     struct vm_record record = new_record();
-    cr_expect_eq(ppn_demand_features(&record.config.demand), 0);
     record.config.demand.app.update = PPN_UPDATE_NIGHTLY;
-    cr_expect_eq(ppn_demand_features(&record.config.demand), PPN_FEATURE_APPS);
     cr_expect_gt(vm_file_version(&record), VM_FILE_ENCRYPTED_VERSION);
 }
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/core/compose.h"
-#include "app/core/compose_ignore.h"
-#include "base/random.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/app/core/compose.h"
+#include "services/app/core/compose_ignore.h"
 
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 #define HEAD        "name: wiki\nsystem: debian-13\n"

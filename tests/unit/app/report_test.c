@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "base/random.h"
+#include "lib/base/name.h"
+#include "lib/base/random.h"
 #include "vm/core/vm_report.h"
 #include "vm/guest/vm_agent.h"
 

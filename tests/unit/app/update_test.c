@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "app/core/update_plan.h"
+#include "services/app/core/update_plan.h"
 
 /* Plays every update: each step ends in each possible way, is cancelled, or is interrupted before
  * or after its work. Users write whenever the ports are open, and a replica is updated whenever

@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "encryption/attest/ecdsa.h"
-#include "host/boot.h"
-#include "wire/keys.h"
+#include "lib/attest/ecdsa.h"
+#include "lib/base/random.h"
+#include "lib/host/boot.h"
+#include "pool/wire/keys.h"
 
 static const struct ppn_node_id ant = {{1}}, bee = {{2}};
 static struct attest_evidence real;

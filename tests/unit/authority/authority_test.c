@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "admission/authority/authority.h"
+#include "pool/admission/authority/authority.h"
 
 #include <criterion/criterion.h>
 #include <sodium.h>

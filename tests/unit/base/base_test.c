@@ -2,16 +2,16 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/error.h"
-#include "base/features.h"
-#include "base/hash.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/random.h"
-#include "base/rights.h"
-#include "base/slice.h"
-#include "base/time.h"
+#include "lib/model/disk.h"
+#include "lib/base/error.h"
+#include "lib/model/features.h"
+#include "lib/base/hash.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/base/random.h"
+#include "lib/model/rights.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
 
 Test(base_error, every_code_has_text_and_name)
 {
@@ -164,7 +164,6 @@ Test(features, keep_the_bits_and_names_that_other_nodes_read)
     size_t bit = 0;
     for (ppn_feature_set left = PPN_FEATURES_ALL; left != 0; left &= left - 1)
         cr_assert_str_eq(ppn_feature_name(left), names[bit++]);
-    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_TRANSFER), "transfer");
-    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_VM_CHANGES), "vm-changes");
-    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_MOVE), "move");
+    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_TIME_ZONE), "time-zone");
+    cr_assert_str_eq(ppn_feature_name(PPN_FEATURE_ROUTERS), "routers");
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/disk_fit.h"
-#include "base/disk_layout.h"
-#include "base/random.h"
-#include "base/step.h"
+#include "lib/base/random.h"
+#include "lib/base/step.h"
+#include "lib/model/disk_fit.h"
+#include "lib/model/disk_layout.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/disk_layout.h"
-#include "base/random.h"
-#include "base/vm_fields.h"
+#include "lib/base/random.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/vm_fields.h"
 
 #define GIB (UINT64_C(1) << 30)
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/disk.h"
-#include "base/number.h"
-#include "base/random.h"
+#include "lib/base/number.h"
+#include "lib/base/random.h"
+#include "lib/model/disk.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/firewall.h"
-#include "base/name.h"
-#include "base/random.h"
+#include "lib/base/name.h"
+#include "lib/base/random.h"
+#include "lib/model/firewall.h"
 
 enum { SEEDS = 500 };
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/host.h"
-#include "base/random.h"
+#include "lib/base/host.h"
+#include "lib/base/random.h"
 
 Test(host, names_and_plain_addresses_pass)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/note.h"
+#include "lib/model/note.h"
 
 Test(note, a_long_text_keeps_its_machine_and_its_cause)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/retry.h"
+#include "lib/base/retry.h"
 
 Test(base_retry, ever_more_rarely_up_to_an_hour)
 {

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/advice_json.h"
-#include "base/advice_packed.h"
+#include "lib/base/advice_json.h"
+#include "lib/base/advice_packed.h"
 
 Test(step, a_message_gets_its_commands_from_the_table)
 {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/disk.h"
-#include "base/number.h"
-#include "base/random.h"
-#include "base/thin.h"
+#include "lib/base/number.h"
+#include "lib/base/random.h"
+#include "lib/model/disk.h"
+#include "lib/model/thin.h"
 
 #define GIB (UINT64_C(1) << 30)
 

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "base/vlan.h"
-#include "base/vm_fields.h"
+#include "lib/base/random.h"
+#include "lib/model/vlan.h"
+#include "lib/model/vm_fields.h"
 
 Test(vlans, every_set_survives_as_a_label)
 {
@@ -36,19 +36,13 @@ Test(vlans, a_label_with_another_meaning_declares_none)
     cr_expect_eq(ppn_vlans_parse("4094+1+1").ids[0], 1);
 }
 
-Test(vlans, a_machine_needs_the_label_a_cable_and_the_feature)
+Test(vlans, a_machine_needs_the_label_and_a_cable)
 {
-    struct ppn_profile profile = {.link = PPN_LINK_CABLE,
-                                  .features = PPN_FEATURES_ALL,
-                                  .label_count = 1,
-                                  .labels = {{PPN_VLANS_LABEL, "20+30"}}};
+    struct ppn_profile profile = {
+        .link = PPN_LINK_CABLE, .label_count = 1, .labels = {{PPN_VLANS_LABEL, "20+30"}}};
     cr_expect(ppn_profile_carries_vlan(&profile, 30) && !ppn_profile_carries_vlan(&profile, 3));
 
     profile.link = PPN_LINK_WIFI;
-    cr_expect_not(ppn_profile_carries_vlan(&profile, 30));
-
-    profile.link = PPN_LINK_CABLE;
-    profile.features &= ~PPN_FEATURE_VLAN;
     cr_expect_not(ppn_profile_carries_vlan(&profile, 30));
 }
 

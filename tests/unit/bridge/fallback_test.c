@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "wg/bridge/fallback.h"
 
 /* A network in virtual time: it answers each request after 50 ms, or lets nothing out. Bridges

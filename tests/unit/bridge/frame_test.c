@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "wg/bridge/frame.h"
 
 Test(bridge_frame, a_frame_is_read_from_pieces_of_any_size)

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "wg/bridge/frame.h"
 #include "wg/bridge/tcp_limits.h"
 

@@ -9,7 +9,5 @@ endforeach()
 
 ppn_test(unit_cli
     SOURCES ${sources}
-    LINK ppn_cli ppn_api_fake ppn_api ppn_api_client ppn_os ppn_base)
-target_compile_definitions(unit_cli PRIVATE PPN_MAN_PAGE="${PROJECT_SOURCE_DIR}/docs/reference/man/ppn.1"
-    PPN_SOURCES="${PROJECT_SOURCE_DIR}/src")
-add_test(NAME unit_getopt_callers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/getopt-callers)
+    LINK ppn_cli ppn_api_fake ppn_api ppn_api_client ppn_os ppn_model)
+target_compile_definitions(unit_cli PRIVATE PPN_MAN_PAGE="${PROJECT_SOURCE_DIR}/docs/reference/man/ppn.1")

@@ -4,12 +4,12 @@
 #include "api/api_args.h"
 #include "api/api_fields.h"
 #include "api/api_json.h"
-#include "base/json.h"
-#include "base/random.h"
-#include "base/tags.h"
 #include "cli/apply/apply_plan.h"
 #include "cli/apply/apply_ports.h"
 #include "cli/vm/cli_tags.h"
+#include "lib/base/json.h"
+#include "lib/base/random.h"
+#include "lib/model/tags.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -114,7 +114,7 @@ static const char *sample(const struct cli_row *row, bool second)
     return NULL;
 }
 
-/* If this fails for a new option, give it a row in base/vm_fields.c or handle it in apply_file.c. */
+/* If this fails for a new option, give it a row in lib/model/vm_fields.c or handle it in apply_file.c. */
 Test(apply, knows_every_option_of_run)
 {
     static struct cli_rows rows;
@@ -233,7 +233,7 @@ Test(apply, errors_in_the_file_have_their_line)
                                         "alone: true, group: a",
                                         "cpus: 2",
                                         "json: true",
-                                        "copy: false, sync: true",
+                                        "replica: false, sync: true",
                                         "replica: false, sync: true"};
 
     for (size_t i = 0; i < COUNT(wrong); i++) {
@@ -245,19 +245,12 @@ Test(apply, errors_in_the_file_have_their_line)
     cr_expect_not(reads("") || reads("- web") || reads("web: {}") || reads("vms: [web]"));
 }
 
-Test(apply, replica_settings_have_a_standard_name_and_an_older_one)
+Test(apply, a_switch_also_has_its_opposite_name)
 {
-    static const char *const pairs[][2] = {{"replica: false", "copy: false"},
-                                           {"no-replica: true", "no-copy: true"},
-                                           {"replica-on: n2", "copy-on: n2"},
-                                           {"replica-every: 1m", "copy-every: 1m"}};
-
-    for (size_t i = 0; i < COUNT(pairs); i++) {
-        cr_assert(reads_vm(pairs[i][0]), "%s", pairs[i][0]);
-        json_auto_t *fields = json_deep_copy(file.vms[0].fields);
-        cr_assert(reads_vm(pairs[i][1]), "%s", pairs[i][1]);
-        cr_expect(json_object_size(fields) == 1 && json_equal(fields, file.vms[0].fields));
-    }
+    cr_assert(reads_vm("replica: false"));
+    json_auto_t *fields = json_deep_copy(file.vms[0].fields);
+    cr_assert(reads_vm("no-replica: true"));
+    cr_expect(json_object_size(fields) == 1 && json_equal(fields, file.vms[0].fields));
 }
 
 Test(apply, an_overlong_path_is_refused_instead_of_shortened)

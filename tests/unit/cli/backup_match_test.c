@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/json.h"
 #include "cli/backup/backup_match.h"
+#include "lib/base/json.h"
 
 static json_t *vms, *backups;
 

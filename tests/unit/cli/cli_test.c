@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/id.h"
+#include "lib/base/id.h"
 #include "cli/admin/cli_device.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
@@ -317,7 +317,7 @@ Test(command, rights_are_told_in_words_and_a_provider_gets_no_power_unasked)
     cr_expect_not_null(strstr(out_text, "\"rights\":\"host,operate\""), "%s", out_text);
 }
 
-Test(command, the_alarms_of_an_older_daemon_are_shown_with_their_fix)
+Test(command, problems_are_shown_with_their_fix)
 {
     cr_assert_eq(PPN("status"), CLI_OK);
     cr_expect_not_null(strstr(out_text, "ALARM     two seals carry the number 7\n"), "%s",
@@ -326,10 +326,10 @@ Test(command, the_alarms_of_an_older_daemon_are_shown_with_their_fix)
     cr_expect_eq(PPN("doctor", "--json"), CLI_PROBLEMS);
     cr_expect_not_null(strstr(out_text, "{\"code\":\"seal-conflict\",\"severity\":\"problem\","
                                         "\"text\":\"two seals carry the number 7\","
-                                        "\"fix\":\"stop one of them\"}"),
+                                        "\"fix\":\"stop one of them\","),
                        "%s", out_text);
     cr_assert_eq(PPN("status", "--json"), CLI_OK);
-    cr_expect_not_null(strstr(out_text, "\"alarms\":[{\"code\":\"seal-conflict\","), "%s",
+    cr_expect_not_null(strstr(out_text, "\"problems\":[{\"code\":\"seal-conflict\","), "%s",
                        out_text);
 }
 

@@ -9,11 +9,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/random.h"
 #include "cli/image/disk_companion.h"
 #include "cli/image/disk_kind.h"
 #include "cli/image/disk_text.h"
-#include "unpack/unpack.h"
+#include "lib/base/random.h"
+#include "lib/unpack/unpack.h"
 
 enum { ROUNDS = 300, DISK_BYTES = 600 * 1024 };
 

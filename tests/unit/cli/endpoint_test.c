@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
 #include "cli/admin/cli_device.h"
+#include "lib/base/random.h"
 
 static bool is_taken(const char *host)
 {

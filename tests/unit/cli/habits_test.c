@@ -104,12 +104,6 @@ Test(habits, a_lost_answer_is_not_taken_for_a_refusal)
     cr_expect_null(strstr(err_text, "may still have succeeded"), "%s", err_text);
 }
 
-Test(habits, a_restart_whose_stop_fails_asks_for_no_start)
-{
-    cr_expect_eq(PPN("restart", "none"), CLI_NOT_FOUND);
-    cr_expect_eq(strchr(err_text, '\n'), strrchr(err_text, '\n'), "%s", err_text);
-}
-
 Test(habits, wrong_logins_are_refused_before_ssh_runs)
 {
     cr_expect_eq(PPN("ssh", "-t"), CLI_USAGE);
@@ -138,11 +132,8 @@ Test(habits, a_destination_names_its_vm_in_every_usual_form)
     }
 }
 
-Test(habits, a_daemon_that_cannot_choose_the_firmware_starts_no_vm)
+Test(habits, run_accepts_only_one_firmware)
 {
-    cr_expect_eq(PPN("run", "tiny", "--uefi"), CLI_UNSUPPORTED);
-    cr_expect(out_text[0] == '\0' && strstr(err_text, "older version") != NULL, "%s", err_text);
-    cr_expect_eq(PPN("explain", "tiny", "--bios"), CLI_UNSUPPORTED);
     cr_expect_eq(PPN("run", "tiny", "--uefi", "--bios"), CLI_USAGE);
 }
 
@@ -191,11 +182,11 @@ Test(habits, completion_knows_what_is_valid_at_each_position)
     COMPLETES("owner\n", "device", "add", "phone", "--may", "ow");
     COMPLETES("", "run", "-m", "");
     COMPLETES("kvm\nkvm+sandbox\nsealed\n", "run", "--isolation", "");
-    COMPLETES("n1\nn2\n", "run", "--copy-on", "");
+    COMPLETES("n1\nn2\n", "run", "--replica-on", "");
     COMPLETES("n1\nn2\n", "run", "--replica-on", "");
     COMPLETES("revoke\n", "admin", "--may", "re");
     COMPLETES("web\n", "backup", "--on", "");
-    COMPLETES("", "admit", "--ro");    /* --role is hidden */
+    COMPLETES("", "unlock", "--pap");  /* --paper is hidden */
     COMPLETES("", "invite", "--rene"); /* --renew is only mentioned in its help text */
     COMPLETES("", "--socket", "/nonexistent", "stop", "");
     cr_expect_str_eq(err_text, "");

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/random.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
 #include "cli/image/http.h"
 #include "cli/image/published.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
 
 #define SUM   "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 #define OTHER "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff"

@@ -6,9 +6,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/random.h"
 #include "cli/common/cli_print.h"
-#include "unpack/unpack.h"
+#include "lib/base/random.h"
+#include "lib/unpack/unpack.h"
 
 #define TAG(name, text)  "<r:" #name ">" text "</r:" #name ">"
 #define ITEM(type, rest) "<Item>" rest TAG(ResourceType, #type) "</Item>"

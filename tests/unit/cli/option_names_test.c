@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Options that have a standard name and an older one. */
+/* Options that have a second name, because it is printed on recovery sheets or is a setting. */
 
 #include <criterion/criterion.h>
 #include <string.h>
@@ -10,22 +10,18 @@
 /* Each command line ends in a usage error that occurs only if the option has taken effect. The two
  * names stand in for "?" in turn. */
 static const struct {
-    const char *standard, *older;
+    const char *standard, *second;
     const char *words[6];
     const char *error;
 } cases[] = {
     {"--recovery-phrase", "--paper", {"unlock", "?", "--refuse"}, "only one of"},
-    {"--new-recovery-phrase", "--new-paper", {"encryption", "?"}, "helpers --any"},
     {"--recovery-sheet", "--page", {"backups", "?", "--verify"}, "only one of"},
-    {"--replica-on", "--copy-on", {"run", "tiny", "?", "!"}, "\"!\" is not the name"},
-    {"--replica-every", "--copy-every", {"run", "tiny", "?", "9d"}, "from 1s to 7d"},
-    {"--no-replica", "--no-copy", {"run", "tiny", "?", "--sync"}, "replica"},
 };
 
 Test(option_names, both_names_have_the_same_effect)
 {
     for (size_t i = 0; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
-        const char *name = i % 2 == 0 ? cases[i / 2].standard : cases[i / 2].older;
+        const char *name = i % 2 == 0 ? cases[i / 2].standard : cases[i / 2].second;
         const char *words[6] = {0};
         for (size_t k = 0; cases[i / 2].words[k] != NULL; k++)
             words[k] = strcmp(cases[i / 2].words[k], "?") == 0 ? name : cases[i / 2].words[k];
@@ -36,31 +32,24 @@ Test(option_names, both_names_have_the_same_effect)
     }
 }
 
-static void expect_one_row(const char *command, const char *standard, const char *older)
+static void expect_one_row(const char *command, const char *standard, const char *second)
 {
     static struct cli cli;
     static struct cli_rows rows;
 
     cli_list_rows(&cli, cli_find(command), &rows);
-    const struct cli_row *row = cli_find_row(&rows, older);
+    const struct cli_row *row = cli_find_row(&rows, second);
     cr_expect(row != NULL && row == cli_find_row(&rows, standard) &&
                   strcmp(row->name, standard + 2) == 0,
-              "ppn %s: %s is not an alias of %s", command, older, standard);
+              "ppn %s: %s is not an alias of %s", command, second, standard);
 }
 
 Test(option_names, every_command_has_both_names)
 {
     static const char *const with_phrase[] = {"unlock", "backups", "restore", "files", "put-back"};
-    static const char *const with_replica[] = {"run", "explain", "up"};
 
     for (size_t i = 0; i < sizeof(with_phrase) / sizeof(with_phrase[0]); i++)
         expect_one_row(with_phrase[i], "--recovery-phrase", "--paper");
-
-    for (size_t i = 0; i < sizeof(with_replica) / sizeof(with_replica[0]); i++) {
-        expect_one_row(with_replica[i], "--no-replica", "--no-copy");
-        expect_one_row(with_replica[i], "--replica-on", "--copy-on");
-        expect_one_row(with_replica[i], "--replica-every", "--copy-every");
-    }
 
     expect_one_row("setup", "--create-pool", "--found");
     expect_one_row("setup", "--replicas", "--copies");
@@ -72,15 +61,4 @@ Test(option_names, completion_offers_only_the_standard_name)
     cr_expect_eq(ppn("/nonexistent", (const char *const[]){"complete", "unlock", NULL}), CLI_OK);
     cr_expect_not_null(strstr(out_text, "--recovery-phrase\n"), "%s", out_text);
     cr_expect_null(strstr(out_text, "--paper"), "%s", out_text);
-}
-
-Test(option_names, state_key_accepts_both_names_of_its_subcommand)
-{
-    static const char *const names[] = {"phrase", "paper"};
-
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        const char *const words[] = {"state-key", names[i], "/nonexistent", NULL};
-        cr_expect_eq(ppn("/nonexistent", words), CLI_FAILED, "%s: %s", names[i], err_text);
-        cr_expect_not_null(strstr(err_text, "cannot read /nonexistent"), "%s", err_text);
-    }
 }

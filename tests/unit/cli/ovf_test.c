@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/mac.h"
-#include "base/random.h"
-#include "unpack/ovf_hardware.h"
+#include "lib/base/random.h"
+#include "lib/model/mac.h"
+#include "lib/unpack/ovf_hardware.h"
 
 #define TAG(name, text)  "<r:" #name ">" text "</r:" #name ">"
 #define ITEM(type, rest) "<Item>" rest TAG(ResourceType, #type) "</Item>"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/vm_fields.h"
 #include "cli/common/cli.h"
+#include "lib/model/vm_fields.h"
 #include "run_ppn.h"
 
 /* Compares the commands' option tables with the fields of a VM and with the man page. */
@@ -37,9 +37,9 @@ Test(tables, options_are_read_as_getopt_reads_them)
     } cases[] = {{CLI_NO_DAEMON, {"stop", "web", "--gr=5m", "db"}},
                  {CLI_NO_DAEMON, {"stop", "--", "--help"}},
                  {CLI_NO_DAEMON, {"logs", "-fn5", "web"}},
-                 {CLI_NO_DAEMON, {"change", "web", "--cpu", "2"}},
+                 {CLI_NO_DAEMON, {"change", "web", "--mem", "1G"}},
                  {CLI_NO_DAEMON, {"resize", "web", "--c", "2"}},
-                 {CLI_NO_DAEMON, {"invite", "--role", "relay"}},
+                 {CLI_USAGE, {"resize", "web", "--d", "2G"}},
                  {CLI_USAGE, {"change", "web", "--n", "2"}},
                  {CLI_USAGE, {"stop", "web", "--grace"}},
                  {CLI_USAGE, {"stop", "--grace", "soon", "--help"}},

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 
 #include "../../support/minisign.h"
-#include "base/random.h"
-#include "input/text.h"
-#include "upgrade/feed_json.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/upgrade/feed_json.h"
 
 enum { NOW = 1800000000 };
 

@@ -3,7 +3,7 @@ ppn_test(unit_files_reader SOURCES reader_test.c LINK guest_disk)
 
 add_library(sample_library SHARED sample_library.c)
 set_target_properties(sample_library PROPERTIES OUTPUT_NAME sample SOVERSION 1)
-set(reader ${PROJECT_SOURCE_DIR}/src/files/reader)
+set(reader ${PROJECT_SOURCE_DIR}/src/services/files/reader)
 add_library(files_appliance STATIC ${reader}/files_appliance.c ${reader}/files_console.c)
 target_link_libraries(files_appliance PUBLIC ppn_os archive)
 ppn_test(unit_files_appliance SOURCES appliance_test.c LINK files_appliance)

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "files/reader/files_appliance.h"
-#include "files/reader/files_console.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
+#include "services/files/reader/files_appliance.h"
+#include "services/files/reader/files_console.h"
 
 static char folder[] = "/tmp/ppn-appliance.XXXXXX", from[OS_PATH_MAX];
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
 #include "guest_disk.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
 
 enum { SEEDS = 500 };
 

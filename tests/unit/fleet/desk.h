@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "fleet/fleet.h"
+#include "pool/fleet/fleet.h"
 
 enum { DESK_WALL_MS = 1000000000 };
 

@@ -3,7 +3,7 @@
 set(src ${PROJECT_SOURCE_DIR}/src)
 set(full ${CMAKE_CURRENT_BINARY_DIR}/full)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-    ${src}/base/features.c ${src}/base/features.h ${src}/base/vm_fields.c)
+    ${src}/lib/model/features.c ${src}/lib/model/features.h ${src}/lib/model/vm_fields.c)
 
 function(copy_with file pattern replacement)
     file(READ ${src}/${file} text)
@@ -16,25 +16,25 @@ function(copy_with file pattern replacement)
 endfunction()
 
 # The added features come last, and are named after their bits.
-file(STRINGS ${src}/base/features.h all REGEX "define PPN_FEATURES_ALL")
+file(STRINGS ${src}/lib/model/features.h all REGEX "define PPN_FEATURES_ALL")
 string(REGEX MATCH "[0-9]+" count "${all}")
 set(features "")
 foreach(bit RANGE ${count} 126)
     string(APPEND features "\n    {\"bit-${bit}\", \"use bit ${bit}\"},")
 endforeach()
-copy_with(base/features.h "(define PPN_FEATURES_ALL [^0-9]*)[0-9]+" "\\1PPN_FEATURES_MAX")
-copy_with(base/features.c "\n};" "${features}\n};")
+copy_with(lib/model/features.h "(define PPN_FEATURES_ALL [^0-9]*)[0-9]+" "\\1PPN_FEATURES_MAX")
+copy_with(lib/model/features.c "},\n};" "},${features}\n};")
 
 # The added rows come first, so that the real ones get the highest bits. They all send no_network, under new tags.
-file(STRINGS ${src}/base/vm_fields.c real REGEX "^ +{CONFIG\\(")
+file(STRINGS ${src}/lib/model/vm_fields.c real REGEX "^ +{CONFIG\\(")
 list(LENGTH real count)
 set(rows "")
 foreach(row RANGE ${count} 127)
     string(APPEND rows "\n    {CONFIG(no_network, \"added${row}\", BOOL), .tag = 1000 + ${row}},")
 endforeach()
-copy_with(base/vm_fields.c "(config_rows\\[\\] = {)" "\\1${rows}")
+copy_with(lib/model/vm_fields.c "(config_rows\\[\\] = {)" "\\1${rows}")
 
-add_library(full_sets OBJECT ${full}/base/features.c ${full}/base/vm_fields.c ${src}/api/api_json.c)
+add_library(full_sets OBJECT ${full}/lib/model/features.c ${full}/lib/model/vm_fields.c ${src}/api/api_json.c)
 target_link_libraries(full_sets PUBLIC ppn_flags)
 
 ppn_test(unit_full_sets SOURCES full_sets_test.c ../vm/fields_test.c ../cli/apply_test.c

@@ -7,8 +7,8 @@
 #include "../placement/pool.h"
 #include "api/api_fields.h"
 #include "api/api_json.h"
-#include "base/vm_fields.h"
-#include "wire/facts.h"
+#include "lib/model/vm_fields.h"
+#include "pool/wire/facts.h"
 
 Test(full_sets, a_profile_carries_each_feature)
 {
@@ -27,7 +27,7 @@ Test(full_sets, a_profile_carries_each_feature)
 Test(full_sets, json_names_the_features)
 {
     const struct ppn_profile profile = {.features =
-                                            PPN_FEATURE_UEFI | PPN_FEATURE(100) | PPN_FEATURE(126)};
+                                            PPN_FEATURE(4) | PPN_FEATURE(100) | PPN_FEATURE(126)};
     const struct api_node_view view = {.name = "n1", .profile = &profile, .path = "lan"};
     json_auto_t *node = api_json_node(&view);
     json_auto_t *names = json_pack("[sss]", "uefi", "bit-100", "bit-126");
@@ -35,22 +35,22 @@ Test(full_sets, json_names_the_features)
     cr_assert(json_equal(json_object_get(node, "features"), names));
 }
 
-Test(full_sets, placement_names_the_missing_feature)
+Test(full_sets, placement_prefers_a_node_with_the_highest_feature)
 {
     static struct pool pool;
     const struct ppn_demand demand = demand_of(GIB, 1);
     const struct placement_request request = {.demand = &demand,
-                                              .features_required = PPN_FEATURE(100)};
+                                              .features_preferred = PPN_FEATURES_ALL};
     struct placement_row row;
-    char text[PPN_FAILURE_TEXT_MAX];
 
     (void)pool_add(&pool, 8 * GIB, 4);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, &row), 1);
+    cr_assert_neq(row.verdict.class & PLACEMENT_UPGRADED, 0);
 
-    pool.profiles[0].features &= ~PPN_FEATURE(100);
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, &row), 0);
-    placement_none_text(&row, 1, &request, text, sizeof(text));
-    cr_assert_not_null(strstr(text, "cannot use bit 100; upgrade PPN on n1"), "%s", text);
+    pool.profiles[0].features &= ~PPN_FEATURE(126);
+    cr_assert_eq(placement_rank(pool.nodes, 1, &request, &row), 1);
+    cr_assert_eq(row.verdict.class & PLACEMENT_UPGRADED, 0);
+    cr_assert_str_eq(ppn_feature_text(PPN_FEATURE(126)), "use bit 126");
 }
 
 Test(full_sets, a_request_changes_only_its_own_rows)

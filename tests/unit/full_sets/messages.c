@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "wire/facts.h"
-#include "wire/vm.h"
+#include "lib/base/assert.h"
+#include "pool/wire/facts.h"
+#include "pool/wire/vm.h"
 
 static uint8_t bytes[WIRE_VM_LIST_MAX];
 static struct ppn_profile profile;
@@ -72,7 +72,7 @@ static void read_all(void)
     PPN_ASSERT(strcmp(spec.config.name, "web") == 0 && spec.config.no_network);
     PPN_ASSERT(!vm.partial && vm.config.no_network);
 #endif
-#ifdef PPN_FEATURE_TAGS
+#if defined(PPN_FEATURE_TAGS) || !defined(RELEASED)
     PPN_ASSERT(strcmp(spec.config.demand.tags, "lab") == 0);
     PPN_ASSERT(strcmp(vm.config.demand.tags, "lab") == 0);
 #endif

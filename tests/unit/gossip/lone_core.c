@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/hash.h"
+#include "lib/base/hash.h"
 
 static void stub_signature(const struct ppn_node_id *author, struct ppn_slice transcript,
                            uint8_t *signature)

@@ -3,7 +3,7 @@
 
 /* One real core. The test plays all other members, and can sign for them. */
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "gossip/gossip.h"
 #include "gossip/item.h"
 

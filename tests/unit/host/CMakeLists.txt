@@ -6,7 +6,7 @@ target_link_options(unit_kvm_retry PRIVATE LINKER:--wrap=access LINKER:--wrap=os
 ppn_test(unit_autostart SOURCES autostart_test.c LINK ppn_node)
 target_link_options(unit_autostart PRIVATE LINKER:--wrap=node_own_vms_obey LINKER:--wrap=node_own_vms_host LINKER:--wrap=vm_host_allow_starts)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-    add_executable(probe_busy_kvm busy_kvm.c ${PROJECT_SOURCE_DIR}/src/host/probe_kvm_main.c)
+    add_executable(probe_busy_kvm busy_kvm.c ${PROJECT_SOURCE_DIR}/src/lib/host/probe_kvm_main.c)
     target_link_libraries(probe_busy_kvm PRIVATE ppn_flags)
     target_link_options(probe_busy_kvm PRIVATE LINKER:--wrap=ioctl LINKER:--wrap=clock_gettime LINKER:--wrap=setitimer)
     ppn_check(unit_kvm_busy COMMAND probe_busy_kvm /dev/null)

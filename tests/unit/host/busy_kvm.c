@@ -13,7 +13,7 @@
 
 #include <linux/kvm.h>
 
-#include "host/kvm.h"
+#include "lib/host/kvm.h"
 
 enum { ALIVE_PORT = 0x10 };
 

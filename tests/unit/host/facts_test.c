@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host/battery.h"
-#include "host/facts.h"
-#include "host/kvm.h"
-#include "os/os_file.h"
+#include "lib/host/battery.h"
+#include "lib/host/facts.h"
+#include "lib/host/kvm.h"
+#include "lib/os/os_file.h"
 
 /* A tree of its own in place of / for each test. */
 static char root[64];

@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/kvm_internal.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
+#include "lib/host/kvm_internal.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
 
 static char directory[64];
 static struct os_loop *loop;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "host/power_policy.h"
+#include "lib/base/random.h"
+#include "lib/host/power_policy.h"
 
 enum { STEP_S = 2, LAPTOP = PPN_WAKE_MANAGED | PPN_WAKE_BATTERY | PPN_WAKE_ALARM };
 

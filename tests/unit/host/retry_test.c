@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "daemon/kvm.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
 #include "node/pool/pool.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
 
 static struct node_pool pool;
 static struct node_kvm kvm;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include "host/rsync_filter.h"
+#include "lib/host/rsync_filter.h"
 
 #include <criterion/criterion.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 
 #define DISK "/var/lib/ppn/vms/id/disk.qcow2"
 

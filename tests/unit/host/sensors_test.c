@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/random.h"
-#include "host/battery.h"
-#include "host/hardware.h"
-#include "host/sensors.h"
-#include "os/os_file.h"
+#include "lib/base/json.h"
+#include "lib/base/random.h"
+#include "lib/host/battery.h"
+#include "lib/host/hardware.h"
+#include "lib/host/sensors.h"
+#include "lib/os/os_file.h"
 
 static char root[] = "/tmp/ppn-sensors-XXXXXX";
 

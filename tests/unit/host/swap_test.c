@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host/swap.h"
-#include "os/os_file.h"
+#include "lib/host/swap.h"
+#include "lib/os/os_file.h"
 
 #define HEAD "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"
 

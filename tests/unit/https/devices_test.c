@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include "https/devices.h"
+#include "services/https/devices.h"
 
 #include <criterion/criterion.h>
 
-#include "base/rights.h"
+#include "lib/model/rights.h"
 #include "node/vms/directory.h"
 
 /* The pool lists two VMs, and has a machine named "pool" if `machine` has a name. */

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/id.h"
-#include "https/core/request.h"
+#include "lib/base/id.h"
+#include "services/https/core/request.h"
 
 enum { HEAD_SIZE = 27 };
 

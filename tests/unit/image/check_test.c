@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "image/check/qcow2_check.h"
-#include "image/image_qcow2_layout.h"
+#include "lib/image/check/qcow2_check.h"
+#include "lib/image/image_qcow2_layout.h"
 
 #define CLUSTER UINT64_C(65536)
 

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "unpack/confine.h"
+#include "lib/unpack/confine.h"
 
 Test(confine, a_socket_reaches_only_its_peer)
 {

@@ -10,8 +10,8 @@
 #include <zlib.h>
 
 #include "../../fuzz/fuzz.h"
-#include "base/random.h"
-#include "image/image_qcow2_encode.h"
+#include "lib/base/random.h"
+#include "lib/image/image_qcow2_encode.h"
 
 enum { MIB = 1 << 20, DISK_BYTES = 64 * MIB };
 

@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "image/image_boot.h"
-#include "image/image_format.h"
-#include "image/image_iso.h"
-#include "image/image_qcow2.h"
-#include "os/os_child.h"
+#include "lib/base/random.h"
+#include "lib/image/image_boot.h"
+#include "lib/image/image_format.h"
+#include "lib/image/image_iso.h"
+#include "lib/image/image_qcow2.h"
+#include "lib/os/os_child.h"
 
 enum { FILE_MAX = 48 << 20, SCRIPT_MAX = 4096 };
 

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "image/image_store.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
+#include "lib/image/image_store.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
 
 enum { FILE_MAX = 1 << 20, ARGUMENTS_MAX = 32 };
 

@@ -3,6 +3,7 @@
 
 import os
 import random
+import resource
 import shutil
 import signal
 import struct
@@ -162,6 +163,24 @@ def busy_or_killed_writers_raise_no_alarm():
         expect("good", "sound")
 
 
+def a_check_leaves_the_tables_in_the_page_cache() -> None:
+    run("qemu-img", "create", "-fqcow2", "-o", USUAL, "large", "8G")
+    run("qemu-io", *(f"-cwrite {gib}G 4k" for gib in range(8)), "large")
+    tables = [number("large", number("large", 40) + 8 * gib) & OFFSET for gib in range(8)]
+
+    with open("large", "rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        expect("large", "sound")
+
+        before = resource.getrusage(resource.RUSAGE_SELF).ru_inblock
+        for table in tables:
+            os.pread(file.fileno(), 128 << 10, table)
+        sectors = resource.getrusage(resource.RUSAGE_SELF).ru_inblock - before
+    assert sectors < 256, f"{sectors} sectors of tables were read from the device"
+
+
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     healthy_layouts_pass()
@@ -170,3 +189,4 @@ with tempfile.TemporaryDirectory() as folder:
     a_salvage_undoes_a_flip_and_keeps_snapshots()
     a_salvage_keeps_what_it_removes()
     busy_or_killed_writers_raise_no_alarm()
+    a_check_leaves_the_tables_in_the_page_cache()

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "image/image_scan.h"
-#include "os/os_file.h"
+#include "lib/image/image_scan.h"
+#include "lib/os/os_file.h"
 
 /* Real files. tests/system/image/decay has unreadable sectors, and repairs between machines. */
 

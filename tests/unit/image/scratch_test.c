@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "unpack/scratch_file.h"
+#include "lib/unpack/scratch_file.h"
 
 enum { FILE_MAX = 1024 * 1024, BLOCK = 4096 };
 

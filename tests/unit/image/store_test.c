@@ -10,13 +10,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/random.h"
-#include "image/image_fetch.h"
-#include "image/image_store.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_space.h"
+#include "lib/model/disk.h"
+#include "lib/base/random.h"
+#include "lib/image/image_store.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_space.h"
 
 /* A real store in a temporary directory, with the real qemu-img. */
 
@@ -236,26 +235,23 @@ Test(store, leftovers_are_swept)
                  PPN_ERROR_TOO_BIG);
 }
 
-Test(store, part_with_the_wrong_hash_and_then_the_right_one)
+static void write_part(const struct image_part *part, const uint8_t *bytes, size_t size)
+{
+    int fd = open(image_part_path(part), O_WRONLY | O_CLOEXEC);
+    cr_assert_eq(write(fd, bytes, size), (ssize_t)size);
+    close(fd);
+}
+
+Test(store, a_part_opens_once_and_becomes_an_image_without_a_name)
 {
     static uint8_t disk[4096];
     struct image_part *part = NULL, *second = NULL;
-    uint64_t have = 1;
     cr_assert_eq(import("one", disk, sizeof(disk)), PPN_OK);
     struct ppn_hash hash = result.hash;
     cr_assert_eq(image_store_remove(store, &hash, false, &failure), PPN_OK);
-    cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
-    cr_expect_eq(have, 0);
-    cr_expect_eq(image_part_open(store, &hash, sizeof(disk), &have, &second, &failure),
-                 PPN_ERROR_BUSY);
-    disk[7] = 1;
-    cr_assert_eq(image_part_write(part, 0, ppn_slice(disk, sizeof(disk)), &failure), PPN_OK);
-    image_part_finish(part, on_done, NULL);
-    cr_expect_eq(wait_done(), PPN_ERROR_CORRUPT);
-    cr_expect_null(image_store_by_hash(store, &hash));
-    disk[7] = 0;
-    cr_assert_eq(image_part_reset(part, &failure), PPN_OK);
-    cr_assert_eq(image_part_write(part, 0, ppn_slice(disk, sizeof(disk)), &failure), PPN_OK);
+    cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &part, &failure), PPN_OK);
+    cr_expect_eq(image_part_open(store, &hash, sizeof(disk), &second, &failure), PPN_ERROR_BUSY);
+    write_part(part, disk, sizeof(disk));
     image_part_finish(part, on_done, NULL);
     cr_expect_eq(wait_done(), PPN_OK);
     const struct image *image = image_store_by_hash(store, &hash);
@@ -267,7 +263,6 @@ Test(store, an_image_too_many_leaves_no_file)
 {
     static uint8_t disk[4096], other[8192];
     struct image_part *part = NULL;
-    uint64_t have;
     char name[16];
     cr_assert_eq(import("other", other, sizeof(other)), PPN_OK);
     struct ppn_hash hash = result.hash;
@@ -278,8 +273,8 @@ Test(store, an_image_too_many_leaves_no_file)
         (void)snprintf(name, sizeof(name), "n%d", i);
         cr_assert_eq(image_store_name(store, &first, name, &failure), PPN_OK);
     }
-    cr_assert_eq(image_part_open(store, &hash, sizeof(other), &have, &part, &failure), PPN_OK);
-    cr_assert_eq(image_part_write(part, 0, ppn_slice(other, sizeof(other)), &failure), PPN_OK);
+    cr_assert_eq(image_part_open(store, &hash, sizeof(other), &part, &failure), PPN_OK);
+    write_part(part, other, sizeof(other));
     image_part_finish(part, on_done, NULL);
     cr_expect_eq(wait_done(), PPN_ERROR_FULL);
     image_part_close(part, false);
@@ -298,14 +293,13 @@ static bool rests(void *context, const struct ppn_hash *hash)
 Test(store, an_image_that_came_for_a_vm_goes_with_the_last_one)
 {
     static uint8_t disk[4096];
-    uint64_t have;
     struct image_part *part = NULL;
     cr_assert_eq(import("mine", disk, sizeof(disk)), PPN_OK);
     struct ppn_hash hash = result.hash;
     for (int named = 0; named < 2; named++) {
         cr_assert_eq(image_store_remove(store, &hash, false, &failure), PPN_OK);
-        cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
-        cr_assert_eq(image_part_write(part, 0, ppn_slice(disk, sizeof(disk)), &failure), PPN_OK);
+        cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &part, &failure), PPN_OK);
+        write_part(part, disk, sizeof(disk));
         image_part_finish(part, on_done, NULL);
         cr_assert_eq(wait_done(), PPN_OK);
         reopen();
@@ -322,21 +316,20 @@ Test(store, an_image_that_came_for_a_vm_goes_with_the_last_one)
     }
 }
 
-static struct image_part *part_of(uint8_t number, uint64_t file_bytes, uint64_t *have)
+static struct image_part *part_of(uint8_t number, uint64_t file_bytes)
 {
     struct ppn_hash hash = {{number}};
     struct image_part *part = NULL;
-    return image_part_open(store, &hash, file_bytes, have, &part, &failure) == PPN_OK ? part : NULL;
+    return image_part_open(store, &hash, file_bytes, &part, &failure) == PPN_OK ? part : NULL;
 }
 
 Test(store, a_half_fetched_image_stays_only_where_it_is_wanted)
 {
     static uint8_t chunk[4096];
-    uint64_t have;
     for (int keep = 0; keep < 2; keep++) {
-        struct image_part *part = part_of(1, 1 << 20, &have);
+        struct image_part *part = part_of(1, 1 << 20);
         cr_assert_not_null(part);
-        cr_assert_eq(image_part_write(part, 0, ppn_slice(chunk, sizeof(chunk)), &failure), PPN_OK);
+        write_part(part, chunk, sizeof(chunk));
         image_part_close(part, keep);
         cr_expect_eq(files(), keep, "%d", keep);
     }
@@ -347,9 +340,8 @@ Test(store, a_half_fetched_image_has_a_day)
     struct timespec old[2] = {{.tv_sec = time(NULL) - 25 * 3600},
                               {.tv_sec = time(NULL) - 25 * 3600}};
     char path[160];
-    uint64_t have;
     for (uint8_t number = 1; number <= 2; number++)
-        image_part_close(part_of(number, 1 << 20, &have), true);
+        image_part_close(part_of(number, 1 << 20), true);
     reopen();
     cr_expect_eq(files(), 2);
     (void)snprintf(path, sizeof(path), "%s/images/01%062d.part", state, 0);
@@ -375,23 +367,10 @@ Test(store, an_import_of_unknown_size_stops_at_the_reserve)
     cr_expect_eq(files(), 0);
 }
 
-Test(store, only_data_needs_room)
+Test(store, a_fetch_does_not_begin_on_a_full_disk)
 {
-    static uint8_t chunk[8192];
-    uint64_t have;
-    struct image_part *part = part_of(1, IMAGE_FILE_MAX, &have);
-    cr_assert_not_null(part, "%s", failure.text);
     reserve_all_space();
-    cr_expect_eq(image_part_write(part, 0, ppn_slice(chunk, sizeof(chunk)), &failure), PPN_OK);
-    image_part_lend(part, on_saved, NULL);
-    cr_expect_eq(wait_done(), PPN_OK);
-    chunk[5000] = 1;
-    cr_expect_eq(image_part_write(part, sizeof(chunk), ppn_slice(chunk, sizeof(chunk)), &failure),
-                 PPN_OK);
-    image_part_lend(part, on_saved, NULL);
-    cr_expect_eq(wait_done(), PPN_ERROR_NO_SPACE);
-    image_part_close(part, false);
-    cr_expect_null(part_of(2, 512, &have));
+    cr_expect_null(part_of(2, 512));
     cr_expect_eq(files(), 0, "a refused fetch leaves a file");
 }
 
@@ -405,22 +384,13 @@ static uint64_t stored_bytes(const struct image *image)
     return (uint64_t)status.st_blocks * 512;
 }
 
-static void send_chunks(struct image_part *part, const uint8_t *disk, uint64_t from, uint64_t to)
-{
-    for (uint64_t at = from; at < to; at += IMAGE_CHUNK)
-        cr_assert_eq(image_part_write(part, at, ppn_slice(disk + at, IMAGE_CHUNK), &failure),
-                     PPN_OK);
-}
-
-Test(store, holes_stay_holes_in_an_upload_and_in_a_resumed_fetch)
+Test(store, holes_stay_holes_in_an_upload)
 {
     enum { MIB = 1 << 20 };
-    static uint8_t disk[8 * MIB], wrong[IMAGE_CHUNK];
+    static uint8_t disk[8 * MIB];
     struct image_import *handle;
-    struct image_part *part;
     struct ppn_hash hash;
     struct ppn_random random;
-    uint64_t have;
     ppn_random_init(&random, 7);
     for (int i = 0; i < 20; i++)
         disk[ppn_random_below(&random, 7 * MIB)] = 0xfe;
@@ -434,22 +404,6 @@ Test(store, holes_stay_holes_in_an_upload_and_in_a_resumed_fetch)
     image_import_finish(handle, on_done, NULL);
     cr_assert_eq(wait_done(), PPN_OK, "%s", failure.text);
     cr_expect(ppn_hash_equal(&result.hash, &hash));
-    cr_expect_leq(stored_bytes(&result), 30 * 4096);
-    cr_assert_eq(image_store_remove(store, &hash, false, &failure), PPN_OK);
-
-    cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
-    send_chunks(part, disk, 0, 7 * MIB + MIB / 2);
-    image_part_lend(part, on_saved, NULL);
-    cr_assert_eq(wait_done(), PPN_OK);
-    image_part_close(part, true);
-    cr_assert_eq(image_part_open(store, &hash, sizeof(disk), &have, &part, &failure), PPN_OK);
-    cr_expect_eq(have, 7 * MIB + MIB / 2 - IMAGE_WINDOW * IMAGE_CHUNK, "zeros are progress too");
-    memset(wrong, 1, sizeof(wrong)); /* from a peer that was given up afterwards */
-    cr_assert_eq(image_part_write(part, 7 * MIB, ppn_slice(wrong, sizeof(wrong)), &failure),
-                 PPN_OK);
-    send_chunks(part, disk, have, sizeof(disk));
-    image_part_finish(part, on_done, NULL);
-    cr_assert_eq(wait_done(), PPN_OK, "%s", failure.text);
     cr_expect_leq(stored_bytes(&result), 30 * 4096);
 }
 
@@ -526,21 +480,14 @@ Test(store, a_peer_may_send_what_an_upload_may_not)
     options = (struct image_import_options){0};
     for (size_t i = 0; i < 3; i++) {
         size_t size;
-        uint64_t have;
         struct ppn_hash hash;
         struct image_part *part;
         uint8_t *bytes = made_by(commands[i], &size);
         if (i < 2)
             cr_expect_eq(import("bad", bytes, size), PPN_ERROR_INVALID);
         crypto_hash_sha256(hash.bytes, bytes, size);
-        cr_assert_eq(image_part_open(store, &hash, size, &have, &part, &failure), PPN_OK);
-        for (size_t at = 0; at < size; at += IMAGE_CHUNK)
-            cr_assert_eq(
-                image_part_write(
-                    part, at,
-                    ppn_slice(bytes + at, size - at < IMAGE_CHUNK ? size - at : IMAGE_CHUNK),
-                    &failure),
-                PPN_OK);
+        cr_assert_eq(image_part_open(store, &hash, size, &part, &failure), PPN_OK);
+        write_part(part, bytes, size);
         image_part_finish(part, on_done, NULL);
         cr_assert_eq(wait_done(), PPN_OK, "%s", failure.text);
         cr_expect_eq(result.facts.firmware, i == 2 ? PPN_FIRMWARE_UEFI : PPN_FIRMWARE_BIOS);

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "input/file_name.h"
-#include "input/text.h"
+#include "lib/input/file_name.h"
+#include "lib/input/text.h"
 
 enum { NAME_SIZE = 6, TEXT_SIZE = 64 };
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "input/text.h"
+#include "lib/input/text.h"
 
 static struct ppn_random generator;
 
@@ -57,6 +57,6 @@ struct ppn_slice saved_and_read(const char *text)
 {
     static uint8_t bytes[FILE_MAX];
     struct ppn_writer out = ppn_writer(bytes, sizeof(bytes));
-    input_text(saved(text), &out);
+    cr_assert_eq(input_text(saved(text), &out, NULL), PPN_OK);
     return ppn_written(&out);
 }

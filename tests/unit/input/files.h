@@ -5,8 +5,8 @@
 
 #include <stddef.h>
 
-#include "base/random.h"
-#include "base/slice.h"
+#include "lib/base/random.h"
+#include "lib/base/slice.h"
 
 enum { SEEDS = 300, FILE_MAX = 32 * 1024 };
 

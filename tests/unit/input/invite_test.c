@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission/token.h"
 #include "files.h"
-#include "input/invite.h"
-#include "input/text.h"
+#include "lib/input/invite.h"
+#include "lib/input/text.h"
+#include "pool/admission/token.h"
 
 static enum ppn_error check(const char *invite, struct ppn_failure *failure)
 {

@@ -3,11 +3,11 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/hash.h"
-#include "base/random.h"
-#include "input/certificate.h"
-#include "input/secret.h"
-#include "input/text.h"
+#include "lib/base/hash.h"
+#include "lib/base/random.h"
+#include "lib/input/certificate.h"
+#include "lib/input/secret.h"
+#include "lib/input/text.h"
 
 #define MARK        "\xef\xbb\xbf"
 #define BYTES(text) {(const uint8_t *)(text), sizeof(text) - 1}

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "files.h"
-#include "input/ssh_key.h"
-#include "input/text.h"
+#include "lib/input/ssh_key.h"
+#include "lib/input/text.h"
 
 enum { KEY_MAX = 2048, KEYS = 4 };
 
@@ -151,8 +151,10 @@ Test(ssh_key, limits_and_other_things)
     make_key(made, "ssh-rsa", (const unsigned[]){3, 1025, 0});
     cr_expect(first("", made, "") == PPN_ERROR_TOO_BIG && strstr(why.text, "1024") != NULL);
     any_key(made);
-    cr_expect(first("", made, " b\xfcro") == PPN_OK && strstr(key.text, " b\u00fcro") != NULL);
-    memset(comment + 1, '\xfc', sizeof(comment) - 2);
+    cr_expect(first("", made, " b\xfcro") == PPN_OK && key.comment_not_utf8);
+    cr_expect_eq(strlen(key.text), key.key_size);
+    for (size_t at = 1; at + 2 < sizeof(comment); at += 2)
+        memcpy(comment + at, "\u00fc", sizeof("\u00fc"));
     cr_expect(first("", made, comment) == PPN_OK && key.comment_cut);
     cr_expect_eq(input_utf8_size(input_string(key.text)), strlen(key.text));
     cr_expect(first("from=\"a\" ", made, "") != PPN_OK && strstr(why.text, "options") != NULL);

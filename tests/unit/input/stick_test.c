@@ -2,10 +2,10 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/token.h"
 #include "files.h"
-#include "input/stick.h"
-#include "input/text.h"
+#include "lib/input/stick.h"
+#include "lib/input/text.h"
+#include "pool/admission/token.h"
 
 static struct input_stick stick;
 static struct ppn_failure why;
@@ -55,9 +55,30 @@ Test(stick, reads_what_was_meant_however_it_was_saved)
         cr_assert_str_eq(stick.values[INPUT_STICK_ADDRESS], "10.0.0.2/24");
         cr_assert_str_empty(stick.values[INPUT_STICK_NAME]);
     }
-    cr_assert_eq(read_text(input_string("wifi = B\xfcro \x80")), PPN_OK);
-    cr_expect_str_eq(stick.values[INPUT_STICK_WIFI], "Büro €");
     cr_expect_eq(read_text(input_string("")), PPN_OK);
+}
+
+Test(stick, a_value_must_be_utf8_but_a_comment_need_not)
+{
+    cr_assert_eq(read_text(input_string("# B\xfcro\nname = desk # B\xfcro\n")), PPN_OK);
+    cr_expect_str_eq(stick.values[INPUT_STICK_NAME], "desk");
+
+    cr_expect_neq(read_text(input_string("name = desk\nwifi = B\xfcro")), PPN_OK);
+    cr_expect(strstr(why.text, "wifi: this is not UTF-8; save") != NULL, "%s", why.text);
+    cr_expect_eq(stick.line, 2);
+
+    cr_expect_neq(read_text(input_string("name\xa0= desk")), PPN_OK);
+    cr_expect(strstr(why.text, "this is not UTF-8; save") != NULL, "%s", why.text);
+}
+
+Test(stick, a_machine_still_reads_its_own_file_in_windows_1252)
+{
+    stick = (struct input_stick){.check = check, .in_use = true};
+    const char *text = "address =\xa0"
+                       "10.0.0.2/24\nwifi = B\xfcro \x80\n";
+    cr_assert_eq(input_stick_read(&stick, input_string(text), &why), PPN_OK, "%s", why.text);
+    cr_expect_str_eq(stick.values[INPUT_STICK_ADDRESS], "10.0.0.2/24");
+    cr_expect_str_eq(stick.values[INPUT_STICK_WIFI], "Büro €");
 }
 
 /* Earlier releases accepted all of these, so a machine that already uses one keeps it. */
@@ -87,7 +108,7 @@ Test(stick, refuses_what_cannot_work)
         {"wifi = a\nwifi-password = ‘abcdefgh’", "straight quotes"},
         {"wifi = « Bureau »", "straight quotes"},
         {"wifi = 'Office’", "straight quotes"},
-        {"wifi = \x94Kontor\x94", "straight quotes"},
+        {"wifi = ”Kontor”", "straight quotes"},
         {"erase = “S1234”", "straight quotes"},
         {"address = 10.0.3.7\ngateway = 10.0.0.1", "outside the network of 10.0.3.7/24"},
         {"address = 192.168.1.20/24\ngateway = 192.168.178.1", "write /32"},

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "files.h"
-#include "input/text.h"
-#include "input/user_data.h"
+#include "lib/input/text.h"
+#include "lib/input/user_data.h"
 
 static struct ppn_failure why;
 static struct input_user_data data;

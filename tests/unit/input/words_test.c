@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "files.h"
-#include "input/address.h"
-#include "input/name.h"
-#include "input/setting.h"
-#include "input/size.h"
-#include "input/text.h"
+#include "lib/input/address.h"
+#include "lib/input/name.h"
+#include "lib/input/setting.h"
+#include "lib/input/size.h"
+#include "lib/input/text.h"
 
 static struct ppn_failure why;
 static char text[FILE_MAX];
@@ -30,6 +30,30 @@ Test(text, is_the_same_however_it_was_saved)
         append(text, "%s", ONE_OF("\xfc", "\xc3", "\xc0\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80"));
         cr_assert_eq(input_utf8_size(input_string(text)), size, "seed %u", seed);
     }
+}
+
+Test(text, damaged_utf16_is_refused_after_its_last_good_character)
+{
+    const struct ppn_slice damaged[] = {ppn_slice("\xff\xfex\0y", 5),
+                                        ppn_slice("\xfe\xff\0x\xd8\x3d", 6),
+                                        ppn_slice("\xff\xfex\0\0\xdcy\0", 8)};
+    for (size_t i = 0; i < sizeof(damaged) / sizeof(damaged[0]); i++) {
+        struct ppn_writer out = ppn_writer(text, sizeof(text));
+        EXPECT_CAUSE(input_text(damaged[i], &out, &why), "not valid UTF-16); save it again");
+        cr_expect(ppn_slice_equal(ppn_written(&out), input_string("x")));
+    }
+}
+
+Test(text, decoding_appends_and_reports_a_full_buffer_or_an_unknown_encoding)
+{
+    struct ppn_writer out = ppn_writer(text, 5);
+    cr_expect_eq(input_decode("CP1258", input_string("\x80z"), &out, &why), PPN_OK);
+    cr_expect(!out.overflow && ppn_slice_equal(ppn_written(&out), input_string("\u20acz")));
+
+    cr_expect_eq(input_text(ppn_slice("\xff\xfe\r\0y\0", 6), &out, &why), PPN_OK);
+    cr_expect(out.overflow && out.size == 5 && memcmp(text, "\u20acz\n", 5) == 0);
+
+    EXPECT_CAUSE(input_decode("CP0", input_string("x"), &out, &why), "cannot convert");
 }
 
 Test(size, every_spelling_is_exact)

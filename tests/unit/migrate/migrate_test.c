@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "../../support/legacy.h"
-#include "base/random.h"
-#include "os/os_file.h"
+#include "lib/base/random.h"
+#include "lib/os/os_file.h"
 
 enum { SAMPLE_MAX = 8192, ROUNDS = 2000, SEED = 1, WARNING_MAX = 1024 };
 

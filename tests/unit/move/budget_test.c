@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "move/core/move_budget.h"
+#include "lib/base/random.h"
+#include "services/move/core/move_budget.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)
@@ -46,6 +46,21 @@ Test(move_budget, the_reserve_covers_one_failed_shutdown_and_then_other_moves)
 
     budget.reserve_bytes = 0;
     cr_expect_eq(move_budget_shortage(&budget, MOVE_NEED_STEP), MIB);
+}
+
+/* Each guest that has failed over takes all free space. */
+Test(move_budget, failovers_leave_the_space_for_moves)
+{
+    struct move_budget budget = full_machine();
+    cr_expect_eq(move_budget_reserve(&budget, MOVE_NEED_FAILOVER), 56 * MIB);
+
+    for (int i = 0; i < 10; i++)
+        budget.reserve_bytes = move_budget_reserve(&budget, MOVE_NEED_FAILOVER);
+    cr_expect_eq(budget.reserve_bytes, MOVE_KEPT_BYTES);
+
+    budget.reserve_bytes = 0;
+    budget.disk.free_bytes = 4 * MIB;
+    cr_expect_eq(move_budget_reserve(&budget, MOVE_NEED_FAILOVER), 0, "it gives no space back");
 }
 
 Test(move_budget, only_a_small_deficit_of_root_is_repaid)

@@ -1,4 +1,4 @@
-ppn_test(unit_node SOURCES assignment_test.c clocks_test.c domains_test.c encrypted_test.c filter_test.c guest_range_test.c history_test.c identity_test.c joins_test.c key_turns_test.c labels_test.c log_test.c ../admission/fixture.c names_test.c older_test.c options_test.c proof_test.c publication_test.c refusals_test.c relay_key_test.c share_test.c offer_test.c next_endpoint_test.c untrusted_advice_test.c verdict_test.c vm_owner_test.c LINK ppn_node)
+ppn_test(unit_node SOURCES assignment_test.c clocks_test.c domains_test.c encrypted_test.c filter_test.c guest_range_test.c history_test.c identity_test.c joins_test.c key_turns_test.c labels_test.c log_test.c ../admission/fixture.c names_test.c options_test.c proof_test.c publication_test.c refusals_test.c relay_key_test.c share_test.c offer_test.c next_endpoint_test.c untrusted_advice_test.c verdict_test.c vm_owner_test.c LINK ppn_node)
 ppn_test(unit_rejoin SOURCES rejoin_test.c ../store/store_faults.c LINK ppn_node TIMEOUT 300)
 ppn_test(unit_spawn_target SOURCES spawn_target_test.c LINK ppn_node)
 foreach(replaced vm_host_find vm_host_disown node_spawn_event node_spawn_core node_images_store
@@ -67,7 +67,7 @@ foreach(replaced os_now os_timer_init os_timer_after os_timer_stop node_member_n
         node_replicas_find node_owner_of node_vm_by_id node_tell_alarms node_task_pause node_task_after)
     target_link_options(unit_orphans PRIVATE LINKER:--wrap=${replaced})
 endforeach()
-ppn_test(unit_lease SOURCES lease_test.c LINK ppn_failover_core)
+ppn_test(unit_lease SOURCES lease_test.c lease_nonsense_test.c LINK ppn_failover_core)
 ppn_test(unit_rented_offline SOURCES rented_offline_test.c LINK ppn_node)
 foreach(replaced node_vm_each node_member_by_id node_shared_trusted node_shared_get node_shared_next node_shared_set)
     target_link_options(unit_rented_offline PRIVATE LINKER:--wrap=${replaced})

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "node/pool/pool.h"
-#include "os/os_address.h"
+#include "lib/os/os_address.h"
 
 /* The lookup that is under way; the test answers it. */
 static struct {

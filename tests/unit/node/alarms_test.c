@@ -5,7 +5,7 @@
 
 #include "../admission/fixture.h"
 #include "../problem/raised.h"
-#include "problem/parts.h"
+#include "services/problem/parts.h"
 
 TestSuite(alarms, .fini = forget_problems);
 

@@ -5,13 +5,13 @@
 #include "node/reach/publish.h"
 
 #include "../admission/fixture.h"
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
-#include "os/os_arp.h"
-#include "os/os_net.h"
+#include "lib/os/os_arp.h"
+#include "lib/os/os_net.h"
 
 enum { SELF = 10, OWN, RENTED, WEAK, BEFORE };
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "node/membership/clocks.h"
 
 /* 2026-12-17, when this machine had been on for an hour. */

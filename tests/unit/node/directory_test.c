@@ -12,8 +12,8 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
 #include "node/vms/vm_times.h"
-#include "wire/publication.h"
-#include "wire/vm.h"
+#include "pool/wire/publication.h"
+#include "pool/wire/vm.h"
 
 static const struct ppn_node_id bee = {{2}};
 static struct node_pool ant; /* this node */

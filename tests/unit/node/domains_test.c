@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
 
 static const struct node_domain domains[] = {
     {"shop.example.com", {[10] = 0xff, 0xff, 198, 18, 1, 2}}, {"www.test", {0xfd, [15] = 3}}};

@@ -4,9 +4,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/rights.h"
-#include "encryption/keys/core/vm_key.h"
+#include "lib/model/rights.h"
 #include "node/vms/spawn/spawn_encrypted.h"
+#include "pool/keys/vm_key.h"
 
 static void count_up(uint8_t bytes[static KEYS_SIZE])
 {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 
 /* Simulates a kernel whose WireGuard and firewall each apply a change after a random delay, while
  * addresses move between four machines. Even machines belong to the owner, and address A is in the

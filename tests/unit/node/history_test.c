@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
-#include "daemon/api/history_entry.h"
+#include "services/history/json/history_entry.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/random.h"
-#include "daemon/api/history_refusals.h"
+#include "lib/base/random.h"
+#include "services/history/history_refusals.h"
 
 static const struct ppn_node_id author = {{0xab, 0xcd, 0xef, 1}};
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "node/pool/identity.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 static char directory[64];
 static struct ppn_failure failure;

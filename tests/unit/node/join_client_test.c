@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 #include "../admission/fixture.h"
-#include "base/rights.h"
+#include "lib/model/rights.h"
 #include "node/membership/join_client.h"
 #include "node/membership/log.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
-#include "os/os_stream.h"
-#include "wire/channel.h"
-#include "wire/join.h"
-#include "wire/log.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_stream.h"
+#include "pool/wire/channel.h"
+#include "pool/wire/join.h"
+#include "pool/wire/log.h"
 
 /* A real join client with a real log. The test plays the seed and the store. */
 

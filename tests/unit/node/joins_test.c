@@ -4,7 +4,7 @@
 #include "../admission/fixture.h"
 #include "node/membership/join_origin.h"
 #include "node/pool/pool.h"
-#include "os/os_address.h"
+#include "lib/os/os_address.h"
 
 static void count_ended(void *context, const struct node_join *join, bool ended)
 {

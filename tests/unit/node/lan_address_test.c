@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "node/pool/pool.h"
-#include "os/os_arp.h"
+#include "lib/os/os_arp.h"
 
 static struct os_net_addresses addresses;
 static char held_on[OS_INTERFACE_NAME_MAX + 1]; /* the last one */

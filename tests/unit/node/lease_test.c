@@ -3,9 +3,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "failover/core/lease_codec.h"
-#include "failover/core/owner.h"
-#include "failover/core/voter.h"
+#include "services/failover/core/lease_codec.h"
+#include "services/failover/core/owner.h"
+#include "services/failover/core/voter.h"
 
 enum { OWNER, TARGET, WITNESS, MACHINES };
 enum { LOG = 7, TICK_MS = 200 };

@@ -6,8 +6,8 @@
 #include "node/membership/log_sync.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
-#include "store/store.h"
-#include "wire/log.h"
+#include "lib/store/store.h"
+#include "pool/wire/log.h"
 
 /* Two nodes compare their logs through real frames. The store and the connection are replaced. */
 

@@ -5,7 +5,7 @@
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/pool/pool.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 
 Test(log, a_rented_machine_founds_without_a_key_that_decides)
 {

@@ -4,14 +4,14 @@
 #include <stdio.h>
 
 #include "../admission/fixture.h"
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
 #include "node/reach/movable.h"
 #include "node/reach/transit.h"
 #include "node/vms/directory.h"
-#include "ownership/table.h"
+#include "pool/ownership/table.h"
 
 enum { HOME = 10, NEAR, FAR, RENTED, OTHER, MACHINES_END };
 enum { NUMBER = 5 };
@@ -419,16 +419,4 @@ Test(moving, people_hear_of_ports_that_need_the_old_machine)
     set_location(NEAR, 1, 2);
     SAYS(NEAR, "goes to another network");
     SAYS(RENTED, "refused: port 8080 of shop would be lost");
-}
-
-Test(moving, a_member_that_would_not_follow_is_named)
-{
-    profiles[OTHER].features = 0;
-    cr_expect_str_empty(said(NEAR), "it is rented, and reaches no VM here");
-    (void)publish(OTHER);
-    SAYS(NEAR, "refused: other runs an older version");
-    away[OTHER] = true;
-    SAYS(NEAR, "other is offline and runs an older version");
-    shop.info.config.no_network = true;
-    cr_expect_str_empty(said(NEAR));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "admission/newcomer.h"
+#include "pool/admission/newcomer.h"
 #include "node/reach/names_text.h"
 
 #include <criterion/criterion.h>

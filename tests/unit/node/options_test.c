@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "admission/token.h"
+#include "pool/admission/token.h"
 #include "node/pool/options.h"
 #include "daemon/ports.h"
 
@@ -48,16 +48,11 @@ static void write_file(char path[static 32], const char *text)
     cr_assert_eq(close(fd), 0);
 }
 
-Test(options, an_abbreviation_keeps_its_first_meaning)
+Test(options, an_abbreviation_must_be_unique)
 {
-    cr_assert_eq(PARSE("--f", "home", "--m", "plain", "--l", "4000"), PPN_OK, "%s", failure.text);
-    cr_expect_str_eq(options.found, "home");
+    cr_assert_eq(PARSE("--mes", "plain"), PPN_OK, "%s", failure.text);
     cr_expect_eq(options.mesh, NODE_MESH_PLAIN);
-    cr_expect_eq(options.listen.port, 4000);
-
-    cr_assert_eq(PARSE("--v"), PPN_OK, "%s", failure.text);
-    cr_expect(options.version);
-    cr_expect_eq(PARSE("--c", "no"), PPN_ERROR_INVALID);
+    cr_expect_eq(PARSE("--m", "plain"), PPN_ERROR_INVALID);
 }
 
 Test(options, defaults)

@@ -4,15 +4,15 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "base/json.h"
-#include "failover/orphan_survey.h"
-#include "failover/takeover_dispatch.h"
-#include "failover/takeover_order.h"
-#include "failover/takeover_turns.h"
+#include "lib/base/json.h"
 #include "node/api/survey.h"
 #include "node/pool/pool.h"
 #include "placement/failover.h"
+#include "pool/admission/admission.h"
+#include "services/failover/orphan_survey.h"
+#include "services/failover/takeover_dispatch.h"
+#include "services/failover/takeover_order.h"
+#include "services/failover/takeover_turns.h"
 
 #define REPLACES(type, name, ...)                                                                  \
     type __wrap_##name(__VA_ARGS__);                                                               \

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "failover/takeover_key.h"
+#include "services/failover/takeover_key.h"
 
 /* Tests whether the plan of a takeover asks for the recovery phrase. */
 

@@ -7,7 +7,7 @@
 
 #include "node/peers/peer_proof.h"
 #include "node/pool/pool.h"
-#include "os/os_frames.h"
+#include "lib/os/os_frames.h"
 
 static const struct ppn_node_id ant = {{2}};
 static struct ppn_instant now = {1000000000};

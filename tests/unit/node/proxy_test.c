@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/publication.h"
+#include "lib/model/publication.h"
 #include "node/pool/pool.h"
-#include "os/os_stream.h"
-#include "os/os_supervisor.h"
+#include "lib/os/os_stream.h"
+#include "lib/os/os_supervisor.h"
 
 static struct node_pool pool;
 static struct os_supervisor_config proxy;

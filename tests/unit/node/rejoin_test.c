@@ -14,16 +14,16 @@
 #include <unistd.h>
 
 #include "../store/store_faults.h"
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "daemon/founded.h"
 #include "node/pool/identity.h"
 #include "node/pool/settings.h"
 #include "daemon/rejoin.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_process.h"
-#include "store/store.h"
-#include "store/store_reserve.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_process.h"
+#include "lib/store/store.h"
+#include "lib/store/store_reserve.h"
 
 /* Each cut of the way to a new identity: the calls that change names, beside those of LMDB. */
 int rename(const char *from, const char *to)

@@ -4,7 +4,7 @@
 
 #include "node/mesh/relay.h"
 #include "node/pool/pool.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 static struct node_pool pool;
 

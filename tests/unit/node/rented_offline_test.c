@@ -4,8 +4,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/limits.h"
-#include "base/rights.h"
+#include "lib/base/limits.h"
+#include "lib/model/rights.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"

@@ -4,11 +4,11 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "encryption/keys/sealing.h"
 #include "node/api/sealed.h"
+#include "node/keys/sealing.h"
 #include "node/vms/directory.h"
-#include "upgrade/upgrade_state.h"
+#include "pool/admission/admission.h"
+#include "services/upgrade/upgrade_state.h"
 
 static struct node_pool pool;
 static const struct node_flows flows = {.pool = &pool};

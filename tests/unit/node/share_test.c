@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "node/vms/spawn/share.h"
 
 static const struct fleet_reserve room = {.memory_bytes = 800, .disk_bytes = 8000, .vcpus = 16};

@@ -10,7 +10,7 @@
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_target.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 static const struct ppn_node_id self = {{1}}, ant = {{2}}, bee = {{3}};
 static const struct ppn_request_id vm = {{4}};

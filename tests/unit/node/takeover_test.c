@@ -3,9 +3,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "failover/takeover_losses.h"
-#include "failover/takeover_verdict.h"
-#include "move/move_report.h"
+#include "services/failover/takeover_losses.h"
+#include "services/failover/takeover_verdict.h"
+#include "services/move/move_report.h"
 
 static const struct ppn_vm_config copied = {
     .name = "a",
@@ -31,17 +31,6 @@ static json_t *offer(void)
     return json_pack("{so}", "settings", node_takeover_settings(&copied));
 }
 
-Test(takeover, the_plan_names_the_settings_that_an_older_machine_forgets)
-{
-    struct ppn_vm_config listed = copied;
-    json_t *older = offer();
-    listed.demand.priority = 5;
-    (void)json_object_del(json_object_get(older, "settings"), "priority");
-    (void)json_object_del(json_object_get(older, "settings"), "iops_limit");
-    loses(&listed, older,
-          "[\"the setting priority, because the replica's machine runs an older PPN\"]");
-}
-
 Test(takeover, the_plan_names_each_setting_that_the_copy_lacks)
 {
     struct ppn_vm_config listed = copied;
@@ -57,22 +46,6 @@ Test(takeover, the_plan_names_each_setting_that_the_copy_lacks)
           "\"the change of private to yes; it is no again\"]");
     listed.revision = 3;
     loses(&listed, offer(), "[]");
-}
-
-Test(takeover, a_target_of_0_3_0_tells_only_some_settings)
-{
-    loses(&copied, json_pack("{ss ss si}", "name", "a", "group", "", "memory_bytes", 96 << 20),
-          "[\"the change of memory to 1G; it is 96M again\",\"possibly recent changes of ports, "
-          "disk size and other settings; the older PPN on the replica's machine does not report "
-          "them\"]");
-}
-
-Test(takeover, an_older_target_ends_synchronous_replication)
-{
-    struct ppn_vm_config listed = copied;
-    listed.protection.sync = true;
-    loses(&listed, offer(),
-          "[\"synchronous replication, because the replica's machine runs an older PPN\"]");
 }
 
 Test(takeover, a_move_that_it_ended_does_not_say_that_the_vm_stays)

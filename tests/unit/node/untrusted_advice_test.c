@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 
 #include "../admission/fixture.h"
-#include "base/field.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
+#include "lib/base/step.h"
+#include "lib/model/field.h"
+#include "lib/model/vm_fields.h"
 #include "node/pool/pool.h"
 #include "node/pool/untrusted_advice.h"
 

@@ -3,8 +3,8 @@
 
 #include <criterion/criterion.h>
 
-#include "base/json.h"
-#include "failover/takeover_verdict.h"
+#include "lib/base/json.h"
+#include "services/failover/takeover_verdict.h"
 
 Test(verdict, a_file_server_is_in_step_only_if_it_flushes)
 {

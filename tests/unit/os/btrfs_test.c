@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* The answers of Debian's kernel, which CI's own kernel may not give. tests/system/vm/btrfs uses a real
  * file system. */
-#include "os/os_btrfs.h"
+#include "lib/os/os_btrfs.h"
 
 #include <criterion/criterion.h>
 #include <linux/btrfs.h>

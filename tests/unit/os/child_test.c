@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "../../support/open_files.h"
-#include "os/os_child.h"
-#include "os/os_clock.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_clock.h"
 #include "os_test.h"
 
 struct seen {

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "os/os_disk_probe.h"
+#include "lib/os/os_disk_probe.h"
 #include "os_test.h"
 
 struct disk {

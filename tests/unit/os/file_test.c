@@ -7,9 +7,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "os/os_net.h"
-#include "os/os_notify.h"
-#include "os/os_random.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_notify.h"
+#include "lib/os/os_random.h"
 #include "os_test.h"
 
 static char directory[64];

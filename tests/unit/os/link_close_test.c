@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "os/os_link.h"
+#include "lib/os/os_link.h"
 
 static atomic_int closing_thread;
 

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "os/os_net.h"
+#include "lib/base/name.h"
+#include "lib/os/os_net.h"
 
 /* The test replaces /sys with a bond of two Ethernet cards. */
 

@@ -4,7 +4,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 #include "os_test.h"
 
 struct fired {

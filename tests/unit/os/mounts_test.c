@@ -3,7 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "os/os_mounts.h"
+#include "lib/os/os_mounts.h"
 #include "os_test.h"
 
 #define AUTOMOUNT "30 1 0:40 / /mnt/disk rw - autofs systemd-1 rw,timeout=60\n"

@@ -2,12 +2,12 @@
 #include <sched.h>
 #include <string.h>
 
-#include "os/os_address.h"
-#include "os/os_arp.h"
-#include "os/os_child.h"
-#include "os/os_net.h"
-#include "os/os_net_tunnel.h"
-#include "os/os_udp.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_arp.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_net.h"
+#include "lib/os/os_net_tunnel.h"
+#include "lib/os/os_udp.h"
 #include "os_test.h"
 
 /* In a network namespace of its own, where only the loopback interface is. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the tests of src/os share: a loop that ends a test that hangs, and a directory of its own.
+/* What the tests of src/lib/os share: a loop that ends a test that hangs, and a directory of its own.
  */
 
 #include <criterion/criterion.h>
@@ -9,9 +9,9 @@
 #include <stdlib.h>
 
 #include "../../support/open_files.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_process.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_process.h"
 
 struct rig {
     struct os_loop *loop;

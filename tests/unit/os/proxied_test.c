@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include "os/os_proxied.h"
+#include "lib/os/os_proxied.h"
 
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_address.h"
+#include "lib/os/os_address.h"
 #include "os_test.h"
 
 #define SIGNATURE "\r\n\r\n\0\r\nQUIT\n"

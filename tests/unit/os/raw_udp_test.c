@@ -4,10 +4,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
-#include "os/os_raw_udp.h"
-#include "os/os_udp.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_raw_udp.h"
+#include "lib/os/os_udp.h"
 #include "os_test.h"
 
 enum { FIRST = 0xd5 };

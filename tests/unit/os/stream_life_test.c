@@ -3,8 +3,8 @@
 #include <sys/socket.h>
 
 #include "../../support/chance.h"
-#include "base/random.h"
-#include "os/os_frames.h"
+#include "lib/base/random.h"
+#include "lib/os/os_frames.h"
 #include "os_test.h"
 
 /* Connections whose owners do anything at any time, mostly inside callbacks: what may not happen is

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_address.h"
-#include "os/os_frames.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_frames.h"
 #include "os_test.h"
 
 /* One end of a connection, and what it saw. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "os/os_supervisor.h"
+#include "lib/os/os_supervisor.h"
 #include "os_test.h"
 
 enum { CONTROL_FD = 5 };

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/hash.h"
-#include "os/os_time_text.h"
+#include "lib/base/hash.h"
+#include "lib/os/os_time_text.h"
 
 /* In 2026, summer time lasts from 29 March to 25 October, and both changes are at 01:00 UTC. */
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"

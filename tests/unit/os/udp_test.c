@@ -4,10 +4,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/endpoint.h"
-#include "os/os_address.h"
-#include "os/os_socket.h"
-#include "os/os_udp.h"
+#include "lib/model/endpoint.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_socket.h"
+#include "lib/os/os_udp.h"
 #include "os_test.h"
 
 struct inbox {

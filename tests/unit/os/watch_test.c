@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
-#include "os/os_nft.h"
-#include "os/os_nft_table.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_nft.h"
+#include "lib/os/os_nft_table.h"
 #include "os_test.h"
 
 static size_t add_attribute(uint8_t *at, uint16_t type, const void *value, size_t size)

@@ -2,9 +2,9 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "base/vm.h"
-#include "os/os_address.h"
-#include "os/os_worker.h"
+#include "lib/model/vm.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_worker.h"
 #include "os_test.h"
 
 struct task {

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "os/os_zone.h"
+#include "lib/base/random.h"
+#include "lib/os/os_zone.h"
 
 #define JANUARY_MS INT64_C(1736942400000) /* 2025-01-15 */
 #define DAY_MS     INT64_C(86400000)

@@ -5,13 +5,11 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/reconcile.h"
-#include "vm/host/vm_hold.h"
+#include "vm/host/control/vm_hold.h"
 
 static struct ppn_vm_info own; /* the copy here */
 static struct node_vm listed;  /* what another machine lists */
-static struct admission_vm said;
-static uint32_t said_count;
-static bool can_say = true, can_own = true, here = true, answered = true;
+static bool can_own = true, here = true, answered = true;
 static struct node_moved *moved;
 
 REPLACES(struct vm_host *, node_own_vms_host, const struct node_own_vms *vms)
@@ -106,14 +104,6 @@ REPLACES(void, node_vm_each, const struct node_directory *directory, node_vm_fn 
         fn(context, &listed);
 }
 
-static bool say(void *context, const struct admission_vm *vm)
-{
-    (void)context;
-    said = *vm;
-    said_count += can_say;
-    return can_say;
-}
-
 static void start(void)
 {
     struct ppn_failure failure;
@@ -122,8 +112,8 @@ static void start(void)
     own = listed.info;
     own.status.state = PPN_VM_WAITING;
     machines[BEE].state = GOSSIP_DEAD;
-    struct node_moved_config config = {
-        .pool = &machines[ANT].pool, .ownership = machines[ANT].ownership, .say = say};
+    struct node_moved_config config = {.pool = &machines[ANT].pool,
+                                       .ownership = machines[ANT].ownership};
     cr_assert_eq(node_moved_open(&config, &moved, &failure), PPN_OK);
 }
 
@@ -155,16 +145,12 @@ static const struct ppn_ownership_record *record_at_cat(void)
     return node_owner_of(&machines[CAT].pool, &own.id);
 }
 
-Test(claim, the_vm_of_a_dead_machine_is_claimed_and_said_once)
+Test(claim, the_vm_of_a_dead_machine_is_claimed_once)
 {
-    can_say = false;
     cr_expect_not(may_run());
     cr_assert(is_claimed(), "two machines, of which one is off");
     cr_expect(record_at_cat()->epoch == 2 && record_at_cat()->number == 5);
-    can_say = true;
     cr_expect(is_claimed() && is_claimed());
-    cr_expect_eq(said_count, 1, "%u entries, and the log never gets shorter", said_count);
-    cr_expect(ppn_node_id_equal(&said.home, &listed.node) && said.number == 5);
     cr_expect_eq(record_at_cat()->epoch, 2);
 }
 
@@ -226,8 +212,8 @@ static bool person_starts(void)
 static void restart_daemon(void)
 {
     struct ppn_failure failure;
-    struct node_moved_config config = {
-        .pool = &machines[ANT].pool, .ownership = machines[ANT].ownership, .say = say};
+    struct node_moved_config config = {.pool = &machines[ANT].pool,
+                                       .ownership = machines[ANT].ownership};
     node_moved_close(moved);
     cr_assert_eq(node_moved_open(&config, &moved, &failure), PPN_OK);
 }
@@ -308,7 +294,7 @@ Test(claim, the_address_of_another_vm_stays_with_it)
 {
     listed.info.id.bytes[0]++;
     cr_assert(is_claimed());
-    cr_expect(record_at_cat()->number == 0 && record_at_cat()->epoch == 2 && said_count == 0);
+    cr_expect(record_at_cat()->number == 0 && record_at_cat()->epoch == 2);
     listed.info.status.address.ipv6[15]++;
     cr_assert(is_claimed());
     cr_expect_eq(record_at_cat()->number, 5, "the address is free now");
@@ -329,7 +315,7 @@ Test(claim, without_operate_a_copy_runs_and_takes_nothing)
 {
     set_rights(ANT, PPN_RIGHT_HOST);
     cr_expect(is_claimed());
-    cr_expect(record_at_cat() == NULL && said_count == 0);
+    cr_expect(record_at_cat() == NULL);
 }
 
 static void on_restored(void *context, enum ppn_error error, const struct ppn_failure *failure)

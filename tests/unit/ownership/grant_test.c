@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "ownership/ownership.h"
-#include "ownership/record.h"
+#include "pool/ownership/ownership.h"
+#include "pool/ownership/record.h"
 
 static const struct ppn_ownership_record grant = {.epoch = 2,
                                                   .kind = PPN_OWNERSHIP_MOVE,

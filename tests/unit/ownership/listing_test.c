@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "ownership/listing.h"
+#include "pool/ownership/listing.h"
 
 #include <criterion/criterion.h>
 

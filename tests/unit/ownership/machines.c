@@ -7,7 +7,7 @@
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/vms/ownership_internal.h"
-#include "wire/ownership.h"
+#include "pool/wire/ownership.h"
 
 enum { FIRST_KEY = 10, QUEUE_MAX = 256 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "machines.h"
 #include "node/vms/ownership_internal.h"
-#include "ownership/record.h"
+#include "pool/ownership/record.h"
 
 TestSuite(records, .init = machines_open, .fini = machines_close);
 

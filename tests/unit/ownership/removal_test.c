@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "ownership/record.h"
-#include "ownership/removal.h"
-#include "ownership/table.h"
+#include "lib/base/random.h"
+#include "pool/ownership/record.h"
+#include "pool/ownership/removal.h"
+#include "pool/ownership/table.h"
 
 static constexpr int64_t now_ms = 1'800'000'000'000;
 static const struct ppn_node_id node = {{1}};

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
-#include "ownership/table.h"
+#include "pool/ownership/table.h"
 
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "ownership/record.h"
+#include "lib/base/random.h"
+#include "pool/ownership/record.h"
 
 static struct ppn_ownership_record record_of(uint32_t vm, uint64_t epoch, int64_t ended_ms)
 {

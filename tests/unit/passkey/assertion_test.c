@@ -6,7 +6,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "devices/passkey/verify/assertion.h"
+#include "services/devices/passkey/verify/assertion.h"
 
 enum { PRESENT = 1, VERIFIED = 4, DATA_SIZE = 37 };
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "placement/failover.h"
 #include "pool.h"
 
@@ -31,6 +31,8 @@ static void spoil_machine(enum placement_reason reason)
         pool.nodes[0].state = PLACEMENT_STATE_SUSPECT;
     if (reason == PLACEMENT_UNKNOWN)
         pool.nodes[0].load = NULL;
+    if (reason == PLACEMENT_TOO_OLD)
+        profile->features = PPN_FEATURE(56) - 1;
     if (reason == PLACEMENT_NO_HOST)
         pool.nodes[0].rights = PPN_RIGHT_OPERATE;
     if (reason == PLACEMENT_RENTED || reason == PLACEMENT_NO_CONSENT)
@@ -43,8 +45,6 @@ static void spoil_machine(enum placement_reason reason)
         profile->kvm = PPN_KVM_RUNS;
     if (reason == PLACEMENT_CABLE)
         profile->link = PPN_LINK_UNKNOWN;
-    if (reason == PLACEMENT_FEATURE)
-        profile->features = 0;
     if (reason == PLACEMENT_SWAP)
         load->clear_swap = true;
     if (reason == PLACEMENT_AWAY)
@@ -89,8 +89,6 @@ static void spoil_request(enum placement_reason reason, struct ppn_demand *deman
         pool.profiles[0].features = PPN_FEATURES_ALL;
         request->running_vlan = 20;
     }
-    if (reason == PLACEMENT_FEATURE)
-        request->features_required = PPN_FEATURE_ROOT_LOGIN;
     if (reason == PLACEMENT_OVMF)
         demand->firmware = PPN_FIRMWARE_UEFI;
     if (reason == PLACEMENT_SWTPM)
@@ -149,61 +147,27 @@ Test(placement_fit, an_encrypted_vm_goes_to_no_node_that_would_show_it)
     cr_assert_eq(placement_start(&pool.nodes[0], &request, &verdict), PLACEMENT_SWAP);
     pool.loads[0].clear_swap = false;
     cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_FITS);
-    pool.profiles[0].features &= ~PPN_FEATURE_ENCRYPTION;
-    cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_FEATURE);
     pool.nodes[0].rights = PPN_RIGHTS_RENTED | PPN_RIGHT_OPERATE;
     cr_assert_eq(placement_fit(&pool.nodes[0], &request, &verdict), PLACEMENT_RENTED);
     cr_assert_eq(placement_start(&pool.nodes[0], &request, &verdict), PLACEMENT_RENTED);
 }
 
-Test(placement_fit, an_older_node_gets_only_requests_that_it_understands)
+Test(placement_fit, uefi_needs_ovmf)
 {
     static struct ppn_vm_spec spec = {.config.user = "ppn"};
     struct placement_request request = {.demand = &spec.config.demand};
     char text[PPN_FAILURE_TEXT_MAX];
     setup();
     spec.config.demand = demand_of(GIB, 1);
-    spec.config.demand.disk_default = true;
-    pool.profiles[0].features = 0;
-    placement_features(&spec, &request);
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
-    cr_assert_eq(rows[0].verdict.class & PLACEMENT_UPGRADED, 0);
-
-    (void)ppn_text_copy(spec.config.user, sizeof(spec.config.user), "root");
-    placement_features(&spec, &request);
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
-    placement_none_text(rows, 1, &request, text, sizeof(text));
-    cr_assert(strstr(text, "cannot let root log in to a VM; upgrade PPN on n1") != NULL, "%s",
-              text);
-
-    pool.profiles[0].features = UINT32_MAX; /* a newer node */
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
-}
-
-Test(placement_fit, uefi_needs_a_newer_node_that_has_ovmf)
-{
-    static struct ppn_vm_spec spec = {.config.user = "ppn"};
-    struct placement_request request = {.demand = &spec.config.demand};
-    char text[PPN_FAILURE_TEXT_MAX];
-    setup();
-    spec.config.demand = demand_of(GIB, 1);
-    placement_features(&spec, &request);
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
-    cr_assert_neq(rows[0].verdict.class & PLACEMENT_UPGRADED, 0, "a BIOS VM needs no OVMF");
+    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1, "a BIOS VM needs no OVMF");
 
     spec.config.demand.firmware = PPN_FIRMWARE_UEFI;
-    placement_features(&spec, &request);
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
     placement_none_text(rows, 1, &request, text, sizeof(text));
     cr_assert(strstr(text, "apt install ovmf") != NULL, "%s", text);
 
     pool.loads[0].ovmf = true;
     cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 1);
-
-    pool.profiles[0].features = 0;
-    cr_assert_eq(placement_rank(pool.nodes, 1, &request, rows), 0);
-    placement_none_text(rows, 1, &request, text, sizeof(text));
-    cr_assert(strstr(text, "cannot boot a VM by UEFI; upgrade PPN on n1") != NULL, "%s", text);
 }
 
 Test(placement_fit, what_a_rented_machine_asks_for)
@@ -505,7 +469,7 @@ static void spoil_merit(enum placement_merit merit, uint32_t node)
         pool.profiles[node].kvm = PPN_KVM_NONE;
         break;
     case PLACEMENT_UPGRADED:
-        pool.profiles[node].features = 0;
+        pool.profiles[node].features &= ~PPN_FEATURE_ROUTERS;
         break;
     case PLACEMENT_WHOLE_DISK:
         pool.loads[node].disk_free_bytes = 50 * GIB;
@@ -547,7 +511,7 @@ Test(placement_rank, each_merit_outweighs_all_below_it_and_every_draw)
             spoil_merit((enum placement_merit)less, 1);
         for (int i = 0; i < 200; i++) {
             struct placement_request request = request_of(&demand, &random);
-            request.features_preferred = PPN_FEATURE_DEFAULT_DISK;
+            request.features_preferred = PPN_FEATURES_ALL;
             cr_assert_eq(placement_rank(pool.nodes, 2, &request, rows), 2);
             cr_assert(rows[0].node == &pool.nodes[1], "merit %u", merit);
             cr_assert_eq(rows[1].verdict.class, PLACEMENT_SPACIOUS + 2 * PLACEMENT_OWNED - 1 - merit);

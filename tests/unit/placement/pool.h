@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "placement/placement.h"
 
 #define GIB (UINT64_C(1) << 30)

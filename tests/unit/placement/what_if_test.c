@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/indirect.h"
-#include "base/priority.h"
-#include "base/step.h"
+#include "lib/base/step.h"
+#include "lib/model/indirect.h"
+#include "lib/model/priority.h"
 #include "placement/failover.h"
 #include "placement/what_if.h"
 #include "pool.h"
@@ -71,6 +71,23 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
                      "its replica is not up to date (n2 is full); start with ppn df n2");
 }
 
+Test(what_if, a_machine_that_is_too_old_protects_nothing)
+{
+    add_vm(GIB, 1)->automatic = true;
+    add_vm(GIB, WHAT_IF_NOWHERE);
+    machines.profiles[0].features = PPN_FEATURE(56) - 1;
+    cr_assert_str_eq(expect(0, WHAT_IF_TAKEOVER, true)->fix,
+                     "upgrade n1: sudo ppn enroll USER@HOST");
+    cr_assert_eq(expect(1, WHAT_IF_LOST, true)->advice.next.action, PPN_ACTION_ENROLL);
+    machines.nodes[0].state = PLACEMENT_STATE_SUSPECT + 1;
+    cr_assert_eq(expect(0, WHAT_IF_TAKEOVER, true)->advice.next.action, PPN_ACTION_TAKEOVER);
+
+    machines.profiles[0].features = PPN_FEATURES_ALL;
+    machines.profiles[1].features = PPN_FEATURE(56) - 1;
+    machines.profiles[1].os_packages_day = 1;
+    cr_assert_str_eq(expect(0, WHAT_IF_NO_CAPACITY, true)->fix, "upgrade n2: ppn upgrade FILE");
+}
+
 Test(what_if, the_replica_of_a_corrupt_disk_cannot_be_lost)
 {
     (void)add_vm(GIB, 0);
@@ -121,9 +138,6 @@ Test(what_if, a_lan_nic_needs_a_target_on_the_same_lan)
     (void)add_vm(GIB, 1);
     infos[0].config.demand.lan = true;
     machines.profiles[1].link = PPN_LINK_WIFI;
-    machines.profiles[1].features = PPN_FEATURES_ALL & ~PPN_FEATURE_WIFI_LAN;
-    cr_assert(strstr(expect(0, WHAT_IF_NO_LAN, true)->text, "an upgrade"));
-    machines.profiles[1].features = PPN_FEATURES_ALL;
     machines.loads[0].lan_network = 0x0a000000;
     expect(0, WHAT_IF_TAKEOVER, false);
     machines.loads[1].lan_network = 0x0a000100;
@@ -271,7 +285,6 @@ Test(what_if, it_agrees_with_the_note_of_the_copy)
     expect_agreement(true);
     demand->lan = true;
     machines.profiles[1].link = PPN_LINK_WIFI;
-    machines.profiles[1].features |= PPN_FEATURE_WIFI_LAN;
     expect_agreement(true);
     machines.profiles[1].link = PPN_LINK_CABLE;
     expect_agreement(true);
@@ -576,7 +589,7 @@ Test(what_if, an_encrypted_replica_without_a_helper_needs_the_phrase_and_is_not_
     machines.profiles[1].features = PPN_FEATURES_ALL;
     helps(0, 1);
     cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_recovery_phrase);
-    cr_assert_not_null(strstr(effects[0].text, "ppn unlock --paper"));
+    cr_assert_not_null(strstr(effects[0].text, "ppn unlock --recovery-phrase"));
     helps(2, 1);
     cr_assert_not(expect(0, WHAT_IF_RESTARTS, false)->needs_recovery_phrase);
     machines.nodes[2].state = PLACEMENT_STATE_DEAD;
@@ -642,9 +655,5 @@ Test(what_if, a_minimum_counts_only_if_the_guest_has_shown_it_and_the_machine_kn
     infos[1].status.balloon.state = PPN_BALLOON_READY;
 
     infos[0].status.balloon.boot_bytes = 3 * GIB;
-    expect(0, WHAT_IF_NO_CAPACITY, true);
-    infos[0].status.balloon.boot_bytes = GIB / 2;
-
-    machines.profiles[1].features &= ~PPN_FEATURE_MIN_MEMORY;
     expect(0, WHAT_IF_NO_CAPACITY, true);
 }

@@ -3,9 +3,9 @@
 
 #include <criterion/criterion.h>
 
-#include "backup/restic/restic_repository.h"
-#include "backup/settings/plan.h"
-#include "base/json.h"
+#include "lib/base/json.h"
+#include "services/backup/restic/restic_repository.h"
+#include "services/backup/settings/plan.h"
 
 static json_t *office, *items;
 

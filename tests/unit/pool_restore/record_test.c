@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <sodium.h>
 
-#include "admission/author.h"
-#include "backup/settings/record.h"
-#include "base/json.h"
+#include "lib/base/json.h"
+#include "pool/admission/author.h"
+#include "services/backup/settings/record.h"
 
 static const struct ppn_wall now = {INT64_C(1800000000000)};
 static struct admission *pool;

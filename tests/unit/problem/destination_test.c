@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
-#include "problem/core/conditions.h"
-#include "problem/core/evaluate_destination.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/core/evaluate_destination.h"
 
 static const struct problem_subject pool = {.name = "office"};
 static struct problem_destination facts = {

@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/features.h"
-#include "base/rights.h"
-#include "problem/core/conditions.h"
-#include "problem/core/judge.h"
+#include "lib/model/features.h"
+#include "lib/model/rights.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/core/judge.h"
 
 enum { HOUR_MS = 3600 * 1000, DAY = 20000 };
 #define NOW_MS ((int64_t)DAY * 24 * HOUR_MS)
@@ -32,7 +32,8 @@ static void repair(void)
                                  .trusted = true,
                                  .machines = 2,
                                  .channels = 1};
-    profile = (struct ppn_profile){.kvm = PPN_KVM_BOOTS, .version = "2"};
+    profile =
+        (struct ppn_profile){.kvm = PPN_KVM_BOOTS, .version = "2", .features = PPN_FEATURES_ALL};
     load = (struct ppn_load){.vm_count = 1, .disk_free_bytes = 1};
     node = (struct problem_node){.subject = {.id = {1}, .name = "attic"},
                                  .state = "dead",
@@ -386,6 +387,28 @@ Test(evaluate, a_vm_that_the_office_does_not_reach)
     cr_expect_str_eq(problem_value(RAISED("lan-unreachable"), "address"), "192.168.1.9");
 }
 
+Test(evaluate, a_machine_that_is_too_old_has_one_problem)
+{
+    WITH(profile.features = PPN_FEATURE(57) - 1, node.version_order = -1);
+    NOT_RAISED("version-too-old");
+
+    WITH(profile.features = PPN_FEATURE(56) - 1, protection->replica_state = PPN_REPLICA_BEHIND,
+         SET(protection->backup_note, "refused"));
+    cr_expect_eq(RAISED("version-too-old")->advice.next.action, PPN_ACTION_ENROLL);
+    cr_expect_str_eq(problem_value(RAISED("version-too-old"), "vms"), "web");
+    for (uint32_t i = 0; i < list.count; i++)
+        cr_expect(list.items[i].implied || list.items[i].row == PROBLEM_TOO_OLD ||
+                  list.items[i].row == PROBLEM_ALERTS_WORK);
+    cr_expect_eq(alert(ALERT_REPLICA, true), ALERT_BAD);
+
+    WITH(profile.os_packages_day = DAY);
+    cr_expect_eq(RAISED("version-too-old")->advice.next.action, PPN_ACTION_UPGRADE_TO);
+    WITH(node.liveness = PROBLEM_DOWN);
+    cr_expect(RAISED("version-too-old")->implied);
+    WITH(node.profile = NULL);
+    NOT_RAISED("version-too-old");
+}
+
 Test(evaluate, an_unreachable_vm_names_its_vlan)
 {
     profile.features = PPN_FEATURES_ALL;
@@ -438,7 +461,7 @@ Test(evaluate, a_machine_behind_an_unknown_router)
 
 Test(evaluate, an_older_lan_interface_passes_tags)
 {
-    WITH(info.config.demand.lan = true);
+    WITH(info.config.demand.lan = true, profile.features &= ~PPN_FEATURE_VLAN_TAGS);
     cr_expect_eq(RAISED("vlan-tags")->row, PROBLEM_VLAN_TAGS_OLD_NODE);
     WITH(profile.features = PPN_FEATURES_ALL);
     cr_expect_not_null(strstr(WORDS(RAISED("vlan-tags"), FIX), "ppn change web --no-vlan"));
@@ -675,10 +698,10 @@ Test(evaluate, the_time_zone)
     NOT_RAISED("no-time-zone");
     WITH(profile.os_release.bytes[0] = 1);
     cr_expect_eq(RAISED("no-time-zone")->advice.next.action, PPN_ACTION_SET_TIME_ZONE);
-    WITH(pool.zone.name = "Europe/Kyiv");
+    WITH(pool.zone.name = "Europe/Kyiv", profile.features &= ~PPN_FEATURE_TIME_ZONE);
     NOT_RAISED("no-time-zone");
     cr_expect(RAISED("time-zone-ignored"));
-    WITH(profile.features = PPN_FEATURE_TIME_ZONE);
+    WITH(profile.features |= PPN_FEATURE_TIME_ZONE);
     NOT_RAISED("time-zone-ignored");
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "problem/core/conditions.h"
-#include "problem/core/judge.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/core/judge.h"
 
 static struct host_hardware hardware = {.virtualization = HOST_VT_ON,
                                         .memory_bytes = UINT64_C(7800) << 20,

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 
-#include "problem/core/conditions.h"
-#include "problem/json/problem_json.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/json/problem_json.h"
 
 enum { VMS = 10 * 256 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "problem/core/evaluate_link.h"
 #include "raised.h"
+#include "services/problem/core/evaluate_link.h"
 
 static struct problem_link relay = {.subject.name = "cloud",
                                     .address = "203.0.113.7",

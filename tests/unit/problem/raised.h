@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "problem/core/list.h"
+#include "services/problem/core/list.h"
 
 static struct problem_list list;
 

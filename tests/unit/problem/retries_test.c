@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include "problem/core/conditions.h"
-#include "problem/core/evaluate_destination.h"
-#include "problem/core/evaluate_retries.h"
-#include "problem/core/judge.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/core/evaluate_destination.h"
+#include "services/problem/core/evaluate_retries.h"
+#include "services/problem/core/judge.h"
 
 #define SET(field, text) (void)ppn_text_copy(field, sizeof(field), text)
 

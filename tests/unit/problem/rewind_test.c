@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/disk_layout.h"
-#include "base/rights.h"
-#include "problem/core/conditions.h"
-#include "problem/core/evaluate_rewind.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/rights.h"
 #include "raised.h"
+#include "services/problem/core/conditions.h"
+#include "services/problem/core/evaluate_rewind.h"
 
 static struct ppn_vm_info vm, entry;
 static struct problem_rewind facts;

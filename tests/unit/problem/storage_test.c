@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "problem/core/evaluate_storage.h"
 #include "raised.h"
+#include "services/problem/core/evaluate_storage.h"
 
 TestSuite(storage, .fini = forget_problems);
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/random.h"
-#include "problem/json/problem_json.h"
+#include "lib/base/random.h"
 #include "raised.h"
+#include "services/problem/json/problem_json.h"
 
 static const struct problem_subject attic = {.id = {7}, .name = "attic", .self = true};
 

@@ -7,6 +7,6 @@ if(NOT PPN_SANITIZE AND NOT PPN_COVERAGE)
         list(APPEND archives $<TARGET_FILE:${core}>)
     endforeach()
     ppn_check(unit_purity COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-purity
-        ${CMAKE_CURRENT_SOURCE_DIR}/allowed-symbols $<TARGET_FILE:ppn_base> $<TARGET_FILE:ppn_wire>
+        ${CMAKE_CURRENT_SOURCE_DIR}/allowed-symbols $<TARGET_FILE:ppn_base> $<TARGET_FILE:ppn_model> $<TARGET_FILE:ppn_wire>
         $<TARGET_FILE:ppn_qcow2> ${archives})
 endif()

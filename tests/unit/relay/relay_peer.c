@@ -38,7 +38,7 @@
 #include "relay_peer.h"
 #include "wg/relay/mac1.h"
 #include "wg/relay/relay_vpn.h"
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 enum { RELAY_TAG = 1000000, BATCH = 64, DATAGRAM = 65536, BIND_EVERY_MS = 5000 };
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 static inline _Noreturn void die(const char *what)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 
 /* What must hold at each update of a core, besides what world.h lists. These checks compare with what
- * really runs on a machine, and never ask src/encryption/attest. */
+ * really runs on a machine, and never ask src/lib/attest. */
 
 #include <string.h>
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "encryption/keys/core/release.h"
-#include "encryption/keys/release_file.h"
+#include "node/keys/release_file.h"
+#include "pool/keys/release.h"
 
 static const struct keys_pool_secret secret = {{1, 2, 3}};
 

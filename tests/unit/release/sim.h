@@ -4,7 +4,7 @@
 /* ppn-keys-sim: sealing and rotation in random worlds. sim.c has the owner and the faults,
  * adversary.c the attacks, and invariants.c what must hold. A machine's identity is its number. */
 
-#include "encryption/keys/core/keys_internal.h"
+#include "pool/keys/keys_internal.h"
 #include "world.h"
 
 enum { SIM_MACHINES = 4, NOBODY = MACHINES, RELEASES = 3 };

@@ -73,6 +73,18 @@ Test(stories, after_a_power_cut_one_other_member_and_one_round_trip_are_enough)
     cr_assert_leq(ppn_to_ms(ppn_between(asked, world->now)), 100);
 }
 
+Test(stories, a_new_session_needs_a_new_ping)
+{
+    begin(2, 0);
+    struct ppn_node_id id = world_id(world, 1);
+    cr_assert_not(keys_observation_outdated(world->machines[0].core, &id));
+
+    tell(1, 0, draft(1, 77));
+    cr_assert(keys_observation_outdated(world->machines[0].core, &id));
+    world_run(world, 15000);
+    cr_assert_not(keys_observation_outdated(world->machines[0].core, &id));
+}
+
 Test(stories, an_idle_pool_says_little_and_nothing_while_encryption_is_off)
 {
     world = world_new(1, 3);
@@ -312,7 +324,7 @@ Test(stories, a_damaged_share_or_a_lost_file_is_made_anew)
     cr_assert(world_has_way(world, 0, 1) && world_has_way(world, 1, 0));
 }
 
-Test(stories, an_old_release_takes_no_part_and_the_view_says_so)
+Test(stories, a_member_that_sends_no_messages_gets_no_share_and_is_no_helper)
 {
     static struct keys_view view;
     world = world_new(1, 3);
@@ -320,7 +332,7 @@ Test(stories, an_old_release_takes_no_part_and_the_view_says_so)
     cr_assert_eq(world_switch_on(world, 0), PPN_OK);
     keys_view(world->machines[0].core, world->now, &view);
     cr_assert(view.on && view.by_default && view.member_count == 3);
-    cr_assert(view.members[2].old && !view.members[2].helper && view.members[2].shares == 0);
+    cr_assert(!view.members[2].helper && view.members[2].shares == 0);
     cr_assert(view.members[0].shares == 2 && view.members[0].helped == 2);
     cr_assert(view.members[1].shares == 1 && !keys_view_opens(&view, 1, 1));
     cr_assert_eq(world_name_helper(world, 0, 2), PPN_ERROR_INVALID);

@@ -3,7 +3,7 @@
 
 /* A machine's boot and its TPM. Quotes have the real layout, but a hash stands in for the signature. */
 
-#include "encryption/attest/attest.h"
+#include "lib/attest/attest.h"
 
 enum part {
     PART_TPM,

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endpoint.h"
+#include "lib/model/endpoint.h"
 
 enum { STEP_MS = 50, PING_MS = 2000 };
 
@@ -146,8 +146,8 @@ static void describe(const struct world *world, const struct machine *machine, u
                                    .rented = machine->log.identities[identity].rented,
                                    .lapsed = machine->log.identities[identity].standing == LAPSED};
     member->operates = !member->rented;
-    member->old = other->old;
-    member->has_feature = !other->old;
+    member->too_old = other->old;
+    member->has_profile = true;
     member->reachable =
         other->on && other->identity == identity && other->cut_off == machine->cut_off;
     member->tunnel.bytes[0] = (uint8_t)identity;
@@ -201,12 +201,13 @@ static void post(struct world *world, const struct machine *machine,
     const struct machine *other = &world->machines[machine->log.identities[to].machine];
     bool helps = !KEYS_NONE(&update->message->answer) || update->message->sent_count > 0 ||
                  !KEYS_NONE(&update->message->attestation.delivered_key.helper);
-    WORLD_CHECK(world, machine->log.identities[to].standing == MEMBER && !other->old);
+    WORLD_CHECK(world, machine->log.identities[to].standing == MEMBER);
+    WORLD_CHECK(world, !helps || !other->old);
     WORLD_CHECK(world, !helps || !machine->log.identities[to].rented);
     WORLD_CHECK(world, !helps || other->site != THIEF || !other->on);
     WORLD_CHECK(world, wire_keys_encode(update->message, &writer) == PPN_OK);
     world->sent++;
-    if (ppn_random_below(&world->random, 100) < world->loss_percent)
+    if (other->old || ppn_random_below(&world->random, 100) < world->loss_percent)
         return;
     WORLD_CHECK(world, world->letter_count < LETTERS);
     struct letter *letter = &world->letters[world->letter_count++];

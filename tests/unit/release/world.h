@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A few machines with the core of src/encryption/keys/core, in virtual time. Messages and disks go through the real
+/* A few machines with the core of src/pool/keys, in virtual time. Messages and disks go through the real
  * codec. The world asserts at each write and each message:
  *
  *   1. No disk has a share for a release key that the same machine ever had, nor the pool's key.
@@ -13,10 +13,10 @@
 
 #include <setjmp.h>
 
-#include "base/random.h"
-#include "encryption/keys/core/keys_core.h"
+#include "lib/base/random.h"
+#include "pool/keys/keys_core.h"
+#include "pool/wire/keys.h"
 #include "tpm.h"
-#include "wire/keys.h"
 
 enum { MACHINES = 7, IDENTITIES = 24, EVER_KEYS = 64, LETTERS = 512, PHRASES = 9 };
 enum site { OFFICE, ANNEX, CLOUD, THIEF, SITES };

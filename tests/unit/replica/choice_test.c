@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/core/replica_choice.h"
+#include "vm/replica/core/replica_choice.h"
+#include "vm/replica/core/replica_report.h"
 
 static const struct ppn_node_id first = {{1}}, second = {{2}};
 

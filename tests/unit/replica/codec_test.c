@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/core/replica_codec.h"
+#include "vm/replica/core/replica_codec.h"
 
 static struct ppn_slice ask(uint64_t write_log, uint8_t bytes[static WIRE_REPLICA_MAX])
 {
@@ -9,7 +9,6 @@ static struct ppn_slice ask(uint64_t write_log, uint8_t bytes[static WIRE_REPLIC
     struct wire_replica message = {.is_order = true,
                                    .order = {.kind = REPLICA_ASK, .epoch = 1, .round = 2},
                                    .image_bytes = 3,
-                                   .stream = true,
                                    .write_log = write_log};
     cr_assert_eq(wire_replica_encode(&message, &writer), PPN_OK);
     return ppn_written(&writer);
@@ -24,7 +23,7 @@ Test(codec, an_ask_names_its_write_log_or_none)
         struct ppn_slice encoded = ask(logs[i], bytes);
         cr_assert_neq(wire_replica_decode(ppn_slice(bytes, encoded.size - 1), &message), PPN_OK);
         cr_assert_eq(wire_replica_decode(encoded, &message), PPN_OK);
-        cr_assert(message.write_log == logs[i] && message.image_bytes == 3 && message.stream);
+        cr_assert(message.write_log == logs[i] && message.image_bytes == 3);
     }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/core/replica_missing.h"
+#include "vm/replica/core/replica_missing.h"
 
 static struct replica_missing missing;
 

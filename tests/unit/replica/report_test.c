@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/advice_packed.h"
-#include "base/space.h"
-#include "base/step.h"
-#include "replica/core/replica_choice.h"
-#include "replica/core/replica_report.h"
+#include "lib/base/advice_packed.h"
+#include "lib/base/step.h"
+#include "lib/model/space.h"
+#include "vm/replica/core/replica_choice.h"
+#include "vm/replica/core/replica_report.h"
 
 static const struct ppn_node_id target = {{1}}, substitute = {{2}};
 static const struct replica_point point = {{5}};

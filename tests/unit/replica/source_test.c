@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/core/replica_choice.h"
+#include "vm/replica/core/replica_choice.h"
 
 static const struct ppn_node_id target = {{1}};
 static const struct replica_candidate candidate = {{{1}}, REPLICA_FITS, true};
@@ -55,6 +55,29 @@ Test(source, a_replica_that_is_not_wanted_counts_until_its_target_says_that_it_i
     cr_assert_not_null(replica_source_outdated(&source, 40));
     replica_source_state(&source, &target, &(struct replica_state){.answer = REPLICA_ABSENT}, 50);
     cr_assert_null(replica_source_outdated(&source, 40));
+}
+
+Test(source, a_move_gets_a_round_from_after_its_start_and_then_a_pause)
+{
+    cr_assert_not(replica_source_catch_up(&source, 15, 15));
+    replica_source_taken(&source, &none, &point, 20);
+    source.every_ms = 60000;
+    answer(REPLICA_UPDATED, true, 30);
+    cr_assert_eq(next(30).work, REPLICA_SOURCE_CONFIRM);
+    cr_assert_eq(next(30).work, REPLICA_SOURCE_NOTHING);
+    cr_assert(replica_source_catch_up(&source, 10, 30));
+
+    cr_assert_not(replica_source_catch_up(&source, 15, 40), "that increment was taken too early");
+    cr_assert_eq(next(40).work, REPLICA_SOURCE_SEND);
+    answer(REPLICA_IDLE, true, 50);
+    cr_assert_eq(next(50).work, REPLICA_SOURCE_TAKE);
+    cr_assert_not(replica_source_catch_up(&source, 15, 60));
+    replica_source_taken(&source, &point, &point, 60);
+    answer(REPLICA_UPDATED, true, 70);
+    source.every_ms = 1;
+    cr_assert_eq(next(80).work, REPLICA_SOURCE_CONFIRM);
+    cr_assert_eq(next(80).work, REPLICA_SOURCE_NOTHING, "the next round is due, but waits");
+    cr_assert(replica_source_catch_up(&source, 15, 80));
 }
 
 Test(source, a_restart_sends_nothing_under_the_old_ask)

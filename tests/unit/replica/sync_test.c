@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "replica/core/replica_sync.h"
+#include "vm/replica/core/replica_sync.h"
 
 static struct replica_sync core;
 static struct replica_sync_facts facts;

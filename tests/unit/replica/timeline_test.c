@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "replica/core/replica_codec.h"
+#include "lib/base/random.h"
+#include "vm/replica/core/replica_codec.h"
 
 enum { EPOCH = 3, EVERY_MS = 30 * 1000 };
 

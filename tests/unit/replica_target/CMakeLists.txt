@@ -1,11 +1,12 @@
 add_executable(vm_replica_target target_main.c target_rig.c damage_test.c faults_test.c increments_test.c sums_test.c
-               log_test.c redo_test.c ../vm/move_rig.c)
-target_link_libraries(vm_replica_target PRIVATE ppn_vm_shell ppn_write_log)
-add_dependencies(vm_replica_target ppn-confine ppn-sums ppn-log-store)
+               append_test.c log_test.c redo_test.c ../vm/move_rig.c)
+target_link_libraries(vm_replica_target PRIVATE ppn_vm_shell ppn_vm_stream ppn_write_log)
+add_dependencies(vm_replica_target ppn-confine ppn-sums ppn-stream ppn-log-store)
 # Its helpers are found beside the program.
 set_target_properties(vm_replica_target PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_replica_target COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-replica-target $<TARGET_FILE:vm_replica_target>)
 set_tests_properties(vm_replica_target PROPERTIES COST 100) # it takes long, so it starts first
+ppn_check(vm_replica_target_append COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-replica-target $<TARGET_FILE:vm_replica_target> append)
 ppn_check(vm_replica_target_log COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-replica-target $<TARGET_FILE:vm_replica_target> log)
 ppn_check(vm_replica_target_redo COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-replica-target $<TARGET_FILE:vm_replica_target> redo)
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_clock.h"
-#include "os/os_file.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
 #include "target_rig.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_files.h"

@@ -9,11 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
-#include "os/os_file.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
 #include "target_rig.h"
 #include "vm/disk/vm_snapshots.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_uefi.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_log.h"
@@ -217,7 +217,7 @@ void test_kills(const char *program, bool all_kinds)
 
 /* ---- a full disk: ./target is a small file system ---- */
 
-static void fill_disk(void)
+void fill_disk(void)
 {
     static const uint8_t page[4 * KIB];
     int fd = open("holder/filler", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);

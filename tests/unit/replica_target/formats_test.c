@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "../../fuzz/fuzz.h"
-#include "base/random.h"
-#include "os/os_file.h"
+#include "lib/base/random.h"
+#include "lib/os/os_file.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "../../fuzz/fuzz.h"
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/write_log/core/write_log_scan.h"
 #include "vm/write_log/store/log_file.h"
 

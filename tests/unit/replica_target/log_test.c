@@ -7,9 +7,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "os/os_file.h"
-#include "os/os_space.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_space.h"
 #include "target_rig.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_log.h"

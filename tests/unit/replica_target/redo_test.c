@@ -8,16 +8,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "target_rig.h"
-#include "vm/host/vm_shared.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/replica/vm_replica_private.h"
 #include "vm/replica/vm_replica_redo.h"
 
 enum { PAGE = 4 * KIB, SLOT_BYTES = 512 * KIB };
 
-/* A crash is a stop that does not write state.json. */
-static void crash(void)
+void crash(void)
 {
     replica()->unsaved = replica()->redo.is_journal = false;
     replica()->saved_unix_ms = replica()->facts.origin.data_unix_ms;
@@ -254,8 +253,7 @@ void test_redo(void)
 #define EXT4_SHUTDOWN _IOR('X', 125, uint32_t)
 enum { EXT4_NO_LOG_FLUSH = 2 };
 
-/* Everything that has not reached the device is lost. */
-static void cut_power(void)
+void cut_power(void)
 {
     uint32_t flags = EXT4_NO_LOG_FLUSH;
     int fd = open("holder", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/random.h"
-#include "os/os_child.h"
+#include "lib/base/random.h"
+#include "lib/os/os_child.h"
 #include "vm/stream/vm_stream_file.h"
 
 enum { BLOCK = VM_STREAM_ALIGNMENT, EXTENTS = 40, WIRE_MAX = 64 << 20 };

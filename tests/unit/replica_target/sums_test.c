@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "target_rig.h"
 
 enum { WRITES = 6, TOP_BYTES = (6 * MIB) + 512 };
@@ -49,7 +49,7 @@ static void merge(const char *table, uint32_t bits, uint64_t disk_bytes, bool fr
 {
     CHECK(!rig.failure.code);
     CHECK(!vm_checksums_merge(
-        &(struct vm_checksums_merging){table, "list", bits, disk_bytes, from_scratch, false},
+        &(struct vm_checksums_merging){table, "list", bits, disk_bytes, from_scratch, false, false},
         &rig.failure));
 }
 

@@ -16,11 +16,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/random.h"
-#include "replica/core/replica_sync.h"
-#include "vm/host/vm_growth.h"
-#include "vm/host/vm_write_log.h"
+#include "lib/base/log.h"
+#include "lib/base/random.h"
+#include "vm/host/control/vm_write_log.h"
+#include "vm/host/operations/vm_growth.h"
+#include "vm/replica/core/replica_sync.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_log.h"

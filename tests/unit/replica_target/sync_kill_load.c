@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "sync_kill.h"
-#include "vm/host/vm_hold.h"
-#include "vm/host/vm_shared.h"
+#include "vm/host/control/vm_hold.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/qemu/vm_qmp_call.h"
 
 enum { SECTOR = 512, SECTORS = 16 * 1024, UNFLUSHED_MAX = 16, DISCARDED = -1 };

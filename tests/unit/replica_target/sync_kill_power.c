@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "sync_kill.h"
 
 enum { SECTOR = 512, PAGE = 4096 };

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "target_rig.h"
 
 int main(int argc, char **argv)
@@ -29,6 +29,8 @@ int main(int argc, char **argv)
         test_kills(program, false);
     } else if (strcmp(argv[2], "full-disk") == 0) {
         test_full_disk();
+    } else if (strstr(argv[2], "append") == argv[2]) {
+        test_append(argv[2]);
     } else if (strcmp(argv[2], "redo") == 0) {
         test_redo();
     } else if (strcmp(argv[2], "power-cuts") == 0) {

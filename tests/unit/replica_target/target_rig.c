@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "os/os_worker.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_worker.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/migrate/vm_moves.h"
 
 enum { RANGES_MAX = 64, COMMAND_MAX = 64 };

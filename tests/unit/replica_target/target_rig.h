@@ -6,7 +6,7 @@
  * ./target. */
 
 #include "../vm/move_rig.h"
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica.h"
 
@@ -60,6 +60,14 @@ uint64_t file_size(const char *path);
 /* Waits for ppn-sums; rig.failure has its failure. */
 struct vm_checksums_result run_sums(struct vm_checksums_config config);
 
+/* A stop that does not write state.json. */
+void crash(void);
+/* With ./holder on ext4: restarts the target, which loses everything that has not reached the device. */
+void cut_power(void);
+/* With ./holder on a tmpfs: fills it with holder/filler. */
+void fill_disk(void);
+
+void test_append(const char *part);
 void test_sums(uint32_t rounds);
 void test_increments(void);
 void test_damage(void);

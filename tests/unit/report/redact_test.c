@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include "report/core/redact.h"
+#include "services/report/core/redact.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/random.h"
-#include "report/core/vocabulary.h"
+#include "lib/base/random.h"
+#include "services/report/core/vocabulary.h"
 
 static struct report_redactor *redactor;
 static char out[REPORT_TEXT_MAX];

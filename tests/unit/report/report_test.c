@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "report/report.h"
+#include "services/report/report.h"
 
 #include <criterion/criterion.h>
 

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <sodium.h>
 
-#include "backup/restic/restic_escrow.h"
-#include "base/json.h"
-#include "encryption/keys/core/backup_key.h"
+#include "lib/base/json.h"
+#include "pool/keys/backup_key.h"
+#include "services/backup/restic/restic_escrow.h"
 
 static json_t *tag_of(const struct backup_box *box, size_t size)
 {

@@ -5,10 +5,10 @@
 #include <sodium.h>
 #include <zstd.h>
 
-#include "backup/restic/restic_gaps.h"
-#include "backup/restic/restic_objects.h"
-#include "base/json.h"
-#include "input/text.h"
+#include "lib/base/json.h"
+#include "lib/input/text.h"
+#include "services/backup/restic/restic_gaps.h"
+#include "services/backup/restic/restic_objects.h"
 
 #define ID  "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 #define SUM "0123456789abcdef0123456789abcdef"

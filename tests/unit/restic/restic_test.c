@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/restic/restic_pieces.h"
-#include "backup/restic/restic_snapshot.h"
-#include "base/hash.h"
+#include "lib/base/hash.h"
+#include "services/backup/restic/restic_pieces.h"
+#include "services/backup/restic/restic_snapshot.h"
 
 enum { ROUNDS = 20000 };
 
@@ -253,6 +253,43 @@ Test(pieces, a_tar_header_names_no_more_than_a_piece)
         header[124 + draw() % 11] = '8';
         cr_assert_not(restic_tar_parse((const uint8_t *)header, path, &read));
     }
+}
+
+static bool is_present(void *, struct ppn_slice id)
+{
+    return id.size == strlen("present");
+}
+
+Test(pieces, a_folder_counts_only_if_all_its_pieces_have_their_data)
+{
+    static const char *const contents[] = {
+        "[\"present\"]", "[\"present\",\"present\"]", "[]", "null",
+        "[\"lost\"]",    "[\"present\",\"lost\"]"};
+    enum { INTACT = 2, CONTENTS = 6, FILES = 4, FIRST = 3 * RESTIC_FOLDER_PIECES };
+    struct restic_pieces *pieces = calloc(1, sizeof(*pieces));
+
+    for (unsigned round = 0; round < ROUNDS / 10; round++) {
+        char text[1024] = "{\"nodes\":[", path[RESTIC_PIECE_PATH];
+        struct vm_checksum sums[FILES];
+        bool intact = true;
+
+        fill(sums, sizeof(sums));
+        for (uint32_t i = 0; i < FILES; i++) {
+            uint64_t content = draw() % (draw() % 4 == 0 ? CONTENTS : INTACT);
+            intact &= content < INTACT;
+            restic_piece_path(FIRST + i, &sums[i], path);
+            (void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+                           "{\"name\":\"%s\",\"type\":\"file\",\"content\":%s}%s",
+                           strrchr(path, '/') + 1, contents[content], i + 1 < FILES ? "," : "]}");
+        }
+
+        struct ppn_slice tree = ppn_slice(text, strlen(text));
+        cr_assert_eq(restic_pieces_add_folder(pieces, 2, tree, is_present, NULL), 0);
+        cr_assert_eq(restic_pieces_add_folder(pieces, 3, tree, is_present, NULL),
+                     intact ? FILES : 0, "%s", text);
+        cr_assert_arr_eq(&pieces->checksums[FIRST], sums, sizeof(sums));
+    }
+    free(pieces);
 }
 
 /* The values are those of b2sum. Stored backups depend on them. */

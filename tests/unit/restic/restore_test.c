@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "backup/core/backup_restore.h"
+#include "services/backup/core/backup_restore.h"
 
 #define RETRIES(code, ...)                                                                         \
     backup_restore_should_retry(                                                                   \

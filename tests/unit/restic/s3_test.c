@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "backup/s3/s3_address.h"
-#include "backup/s3/s3_locks.h"
-#include "backup/s3/s3_policy.h"
-#include "backup/s3/s3_xml.h"
-#include "base/random.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/backup/s3/s3_address.h"
+#include "services/backup/s3/s3_locks.h"
+#include "services/backup/s3/s3_policy.h"
+#include "services/backup/s3/s3_xml.h"
 
 #define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 #define LIST                                                                                       \

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "backup/restic/restic_error.h"
-#include "base/random.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/backup/restic/restic_error.h"
 
 #define S3    "s3:https://nas/quota"
 #define SFTP  "sftp:a@nas:b"

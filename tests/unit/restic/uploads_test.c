@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "backup/restic/restic_uploads.h"
-#include "base/random.h"
-#include "input/text.h"
+#include "lib/base/random.h"
+#include "lib/input/text.h"
+#include "services/backup/restic/restic_uploads.h"
 
 #define ID "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "backup/core/backup_verify.h"
+#include "services/backup/core/backup_verify.h"
 
 #define HOUR  INT64_C(3600000)
 #define DAY   (24 * HOUR)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "backup/restic/restic_repository.h"
+#include "services/backup/restic/restic_repository.h"
 
 Test(view, it_has_its_own_location_and_key)
 {

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <inttypes.h>
 
-#include "backup/loss_expired.h"
-#include "base/json.h"
+#include "lib/base/json.h"
+#include "services/backup/state/loss_expired.h"
 
 static void forget(json_t *expired, uint32_t first, uint32_t count, const json_t *inventories)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "backup/core/backup_forgery.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "services/backup/core/backup_forgery.h"
 
 #define HOUR_MS  ((int64_t)BACKUP_HOUR_S * 1000)
 #define DAY_MS   (24 * HOUR_MS)

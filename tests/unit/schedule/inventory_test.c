@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "backup/core/backup_inventory.h"
-#include "base/hash.h"
+#include "lib/base/hash.h"
+#include "services/backup/core/backup_inventory.h"
 
 static struct backup_inventory inventory;
 static uint32_t expired;

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/core/backup_keep.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "services/backup/core/backup_keep.h"
 
 #define DAY_MS   ((int64_t)BACKUP_DAY_S * 1000)
 #define START_MS INT64_C(1767236400000) /* 2026-01-01 03:00 UTC */

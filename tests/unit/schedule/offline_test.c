@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/protection_disk.h"
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
+#include "services/backup/state/protection_disk.h"
 
 #define FOLDER "/media/usb/ppn"
 #define LINK   "dev/disk/by-uuid/1234"

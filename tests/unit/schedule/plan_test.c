@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "backup/core/backup_plan.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "services/backup/core/backup_plan.h"
 
 #define HOUR_MS   ((int64_t)BACKUP_HOUR_S * 1000)
 #define DAY_MS    (24 * HOUR_MS)

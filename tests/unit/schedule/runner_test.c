@@ -4,10 +4,10 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "admission/admission.h"
-#include "backup/flow.h"
-#include "backup/schedule_state.h"
-#include "base/features.h"
+#include "lib/model/features.h"
+#include "pool/admission/admission.h"
+#include "services/backup/schedule/schedule_state.h"
+#include "services/backup/state/flow.h"
 
 enum { MEMBERS = 3, FORMER = 4 }; /* the last is an earlier identity of member 3 */
 

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "backup/schedule_setting.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "services/backup/state/schedule_setting.h"
 
 enum { NOW_MS = 1000000 };
 

@@ -5,9 +5,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/random.h"
-#include "scrub/replica_answer.h"
-#include "vm/host/vm_damage.h"
+#include "lib/base/random.h"
+#include "services/scrub/replica_answer.h"
+#include "vm/host/damage/vm_damage.h"
 
 static const struct scrub_sum sum = {{1, 2, 3}};
 

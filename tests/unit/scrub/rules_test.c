@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/scrub/core/scrub_rules.h"
 #include "vm/scrub/core/scrub_schedule.h"
 
@@ -126,6 +126,6 @@ Test(schedule, monthly_and_gently)
     cr_expect(scrub_is_due(&(struct scrub_times){50 * DAY_MS, 100 * DAY_MS, DAY_MS, false}));
     cr_expect(!scrub_is_due(&(struct scrub_times){128 * DAY_MS, 0, 1000, true}));
 
-    cr_expect_eq(scrub_rest_ms(SCRUB_SLICE_MS, 4096), 0);
-    cr_expect_geq(scrub_rest_ms(SCRUB_SLICE_MS, 1 << 20), INT64_C(9) * SCRUB_SLICE_MS);
+    cr_expect(!scrub_guests_are_busy(SCRUB_SLICE_MS, 4096));
+    cr_expect(scrub_guests_are_busy(SCRUB_SLICE_MS, 1 << 20));
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "selftest/core/guest_protocol.h"
+#include "lib/base/random.h"
+#include "services/selftest/core/guest_protocol.h"
 
 Test(guest_protocol, text_is_not_a_message)
 {

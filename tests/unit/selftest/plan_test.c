@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "selftest/core/plan.h"
+#include "lib/base/random.h"
+#include "services/selftest/core/plan.h"
 
 /* Plays a plan in which the checks that `failing` lists fail. A check is a letter and a machine's number,
  * and a skipped one is in brackets. */

@@ -7,7 +7,7 @@
 #include "../input/files.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 static struct setup_settings given;
 

@@ -6,9 +6,9 @@
 #include "../input/files.h"
 #include "cli/setup/package.h"
 #include "cli/setup/survey.h"
-#include "input/text.h"
-#include "os/os_address.h"
-#include "os/os_public.h"
+#include "lib/input/text.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_public.h"
 
 enum { NOW_S = 1000000 };
 

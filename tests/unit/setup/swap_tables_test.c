@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/setup/swap_tables.h"
-#include "input/text.h"
+#include "lib/input/text.h"
 
 #define ROOT      "# UUID=1 none swap sw 0 0\nUUID=0 / ext4 defaults 0 1\n"
 #define ENCRYPTED "/dev/mapper/ppnswap_1 none swap sw,nofail 0 0\n"

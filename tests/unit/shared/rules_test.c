@@ -4,9 +4,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/json.h"
 #include "daemon/shared_kinds.h"
-#include "shared/core/shared_conflicts.h"
+#include "lib/base/json.h"
+#include "pool/shared/shared_conflicts.h"
 
 /* Reads JSON with single quotes. */
 static json_t *parse(const char *text)

@@ -5,10 +5,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/json.h"
-#include "base/random.h"
 #include "daemon/shared_kinds.h"
-#include "shared/core/shared_merge.h"
+#include "lib/base/json.h"
+#include "lib/base/random.h"
+#include "pool/shared/shared_merge.h"
 
 enum { MACHINES = 4, FIELDS = 4, CHANGES_MAX = 24, WORLDS = 150, REMOVAL = FIELDS, KEEP_MAX = 9 };
 enum network { PARTITIONS, NEVER_TOGETHER };

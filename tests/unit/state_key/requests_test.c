@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "encryption/state_key/core/requests.h"
+#include "services/encryption/state_key/core/requests.h"
 
 static struct state_key_requests requests;
 static struct ppn_failure why;

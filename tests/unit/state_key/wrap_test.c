@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "encryption/state_key/wrap/wrap.h"
+#include "services/encryption/state_key/wrap/wrap.h"
 
 enum { MACHINE, MEMBER, PHRASE, STRANGER, PAIRS };
 

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/step.h"
 #include "cli/common/cli.h"
+#include "lib/base/step.h"
 
 /* Whether `word` is one of the choices for the command's first argument, as the help or the
  * completion has them. */

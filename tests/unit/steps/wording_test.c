@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 #include "cli/common/cli_advice.h"
-#include "cli/common/cli_older.h"
-#include "host/os_release.h"
+#include "lib/host/os_release.h"
 
 static const struct cli cli = {.socket = "/nonexistent/ppn.sock"};
 
@@ -41,8 +40,9 @@ Test(wording, a_terminal_gets_the_command)
 
 Test(wording, ppn_os_gets_the_key_or_the_page, .init = pretend_ppn_os)
 {
-    cr_expect_str_eq(worded("With the paper: sudo ppn unlock --paper.", PPN_NEXT(UNLOCK_PHRASE)),
-                     "With the paper: the keys p then u on the machine's screen.");
+    cr_expect_str_eq(
+        worded("With the paper: sudo ppn unlock --recovery-phrase.", PPN_NEXT(UNLOCK_PHRASE)),
+        "With the paper: the keys p then u on the machine's screen.");
     cr_expect_str_eq(worded("It is off", PPN_NEXT(TAKEOVER, "attic")),
                      "It is off (\"Fail over\" for attic in the web UI)");
     cr_expect_str_eq(worded("\"ppn start web\" tries again", PPN_NEXT(START, "web")),
@@ -70,21 +70,4 @@ Test(wording, a_field_has_its_own_advice, .init = pretend_ppn_os)
                   "action", "list-nodes", "fix", "see ppn ps", "next", "action", "list-vms");
     cr_expect_str_eq(CLI_ADVISED(&cli, vm, "reason"), "see Machines in the web UI?");
     cr_expect_str_eq(CLI_ADVISED(&cli, vm, "fix"), "see VMs in the web UI");
-}
-
-Test(older, a_sentence_counts_only_without_data)
-{
-    struct ppn_failure failure =
-        PPN_FAILURE(PPN_ERROR_BUSY, "attic has not shown yet that it is at home");
-    struct ppn_failure with_cause = failure;
-    with_cause.advice = PPN_CAUSE(FROZEN);
-    cli_older_failure(&failure);
-    cli_older_failure(&with_cause);
-    cr_expect_eq(failure.advice.cause, PPN_CAUSE_NOT_HOME_YET);
-    cr_expect_eq(with_cause.advice.cause, PPN_CAUSE_FROZEN);
-
-    json_auto_t *status = json_pack("{ss}", "phase", "refused: an admin denied this machine");
-    cr_expect(cli_in_phase(status, "refused"));
-    cr_assert_eq(json_object_set_new(status, "phase_code", json_string("waiting")), 0);
-    cr_expect(cli_in_phase(status, "waiting") && !cli_in_phase(status, "refused"));
 }

@@ -3,7 +3,7 @@ ppn_test(unit_store SOURCES store_test.c store_check_test.c store_crash_test.c s
 # The store of a later version: these sources with raised numbers and one more table.
 set(newer ${CMAKE_CURRENT_BINARY_DIR}/newer)
 file(GLOB originals CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/src
-    ${PROJECT_SOURCE_DIR}/src/store/*.[ch] ${PROJECT_SOURCE_DIR}/src/wire/stored.c)
+    ${PROJECT_SOURCE_DIR}/src/lib/store/*.[ch] ${PROJECT_SOURCE_DIR}/src/pool/wire/stored.c)
 set(newer_sources newer.c)
 foreach(file ${originals})
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${file})

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "os/os_loop.h"
-#include "store/store.h"
-#include "wire/stored.h"
+#include "lib/os/os_loop.h"
+#include "lib/store/store.h"
+#include "pool/wire/stored.h"
 
 int main(int argc, char **argv)
 {

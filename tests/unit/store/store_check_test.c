@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/os_file.h"
-#include "store/store_check.h"
-#include "store/store_env.h"
+#include "lib/os/os_file.h"
+#include "lib/store/store_check.h"
+#include "lib/store/store_env.h"
 
 enum { MAP_BYTES = 1 << 20 };
 

@@ -12,9 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "store/store.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/store/store.h"
 #include "store_faults.h"
 
 enum { KEYS = 7, WRITES = 24, VALUE_MAX = 7000 };

@@ -14,11 +14,11 @@
 
 #include "../../support/chance.h"
 #include "../../support/open_files.h"
-#include "base/random.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "store/store.h"
-#include "store/store_erase.h"
+#include "lib/base/random.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/store/store.h"
+#include "lib/store/store_erase.h"
 
 static char directory[64];
 static struct os_loop *loop;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "api/api_internal.h"
-#include "daemon/api/action_table.h"
+#include "daemon/action_table.h"
 #include "web/core/web_route.h"
 
 enum { ROUTES_MAX = 256, FILE_MAX = 512 * 1024, PATH_SIZE = 128 };
@@ -93,7 +93,6 @@ Test(actions, each_can_be_forwarded_and_names_its_vm_first)
                   "%s", path);
         cr_expect_not_null(action->run, "%s", path);
         cr_expect(action->no_vm || strncmp(path, "vms/*", strlen("vms/*")) == 0, "%s", path);
-        cr_expect(action->no_vm || !action->task || action->feature != 0, "%s", path);
     }
 }
 
@@ -190,7 +189,7 @@ Test(actions, the_router_and_the_page_open_only_these_to_people)
 {
     static const char expected[] = "vms/*/logins vms/*/app vms/*/app/* "
                                    "vms/*/stop vms/*/kill vms/*/start vms/*/restart "
-                                   "vms/*/keyboard vms/*/logs vms/*/console vms/*/screen me ";
+                                   "vms/*/keyboard me vms/*/logs vms/*/console vms/*/screen ";
     char target[PATH_SIZE], open[4 * PATH_SIZE] = "";
     size_t count;
     const struct api_route *routes = api_routes(&count);

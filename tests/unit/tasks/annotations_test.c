@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "change/annotations.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
+#include "services/change/annotations.h"
 
 static struct node_shared_entry settings[NODE_SHARED_NAMES_MAX];
 static uint32_t count, revision, refusals;

@@ -32,3 +32,22 @@ Test(task_estimate, it_follows_a_change_of_speed)
         (void)update(&estimate, seconds, 50000 + (uint64_t)seconds);
     cr_assert_eq(estimate.remaining_s, 48001);
 }
+
+static uint32_t add_minute(struct task_estimate *estimate, int64_t minute, uint64_t bytes,
+                           uint64_t left)
+{
+    struct ppn_instant began = ppn_after((struct ppn_instant){0}, ppn_seconds(60 * minute));
+    task_estimate_add_batch(estimate, began, ppn_after(began, ppn_seconds(60)), bytes, left);
+    return estimate->remaining_s;
+}
+
+Test(task_estimate, the_first_batch_gives_an_estimate_and_a_slow_one_changes_it_little)
+{
+    struct task_estimate estimate = {0};
+    for (int64_t minute = 0; minute < 7; minute++)
+        cr_assert_eq(add_minute(&estimate, minute, 500, 90000), 10801);
+    cr_assert_eq(add_minute(&estimate, 7, 100, 90000), 12001);
+
+    cr_assert_eq(add_minute(&estimate, 100, 100, 90000), 54001, "an outage does not count");
+    cr_assert_eq(add_minute(&estimate, 101, 90000, 0), 0);
+}

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "change/core/keyboard.h"
+#include "services/change/core/keyboard.h"
 
 /* The modifiers and keys of the strokes, a byte each. */
 static uint32_t typed(const char *layout, bool windows, char32_t character)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "devices/people/people.h"
-#include "input/text.h"
+#include "lib/input/text.h"
+#include "services/devices/people/people.h"
 
 static bool read_the_same(const char *a, const char *b)
 {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "api/api_internal.h"
-#include "daemon/api/action_table.h"
+#include "daemon/action_table.h"
 #include "vm/json/vm_json.h"
 
 enum { TEXT_MAX = 1024 };
@@ -88,8 +88,8 @@ Test(requests, admissions_and_invites)
            "{'rights':'host,relay','lease_seconds':2592000,'labels':{'a':'','room':'attic'}}");
     expect(API_POST, targets[0], "{'uses':1}", "invalid");
     expect(API_POST, targets[1], "", "{'uses':1,'ttl_seconds':3600}");
-    expect(API_POST, targets[1], "{'role':'relay','uses':1024,'ttl_seconds':1}",
-           "{'role':'relay','uses':1024,'ttl_seconds':1}");
+    expect(API_POST, targets[1], "{'rights':'host,relay','uses':1024,'ttl_seconds':1}",
+           "{'rights':'host,relay','uses':1024,'ttl_seconds':1}");
     expect(API_POST, targets[1], "{'uses':1025}", "invalid");
     expect(API_POST, targets[1], "{'ttl_seconds':0}", "invalid");
     expect(API_POST, targets[1], "{'relay':true}", "invalid");

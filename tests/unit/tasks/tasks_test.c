@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/step.h"
-#include "base/vm.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/model/vm.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
 #include "node/pool/pool.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
 
 /* Tasks on a real store, with a kind that only records its callbacks. */
 

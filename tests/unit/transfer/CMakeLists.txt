@@ -1,5 +1,5 @@
 ppn_test(unit_transfer SOURCES frame_test.c pace_test.c pull_test.c LINK ppn_transfer)
-ppn_test(unit_transfer_files SOURCES files_test.c LINK ppn_os ppn_os_sha256)
+ppn_test(unit_transfer_files SOURCES files_test.c LINK ppn_os ppn_os_sha256 PkgConfig::SODIUM)
 ppn_test(unit_transfer_members SOURCES members_test.c LINK ppn_node_transfer)
 foreach(replaced node_member_address node_member_by_address node_member_name os_tcp_read)
     target_link_options(unit_transfer_members PRIVATE LINKER:--wrap=${replaced})

@@ -2,14 +2,15 @@
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_delete.h"
-#include "os/os_sha256.h"
-#include "os/os_sparse.h"
+#include "lib/os/os_delete.h"
+#include "lib/os/os_sha256.h"
+#include "lib/os/os_sparse.h"
 
 enum { MIB = 1 << 20, LARGE = 2 * OS_DELETE_STEP_BYTES + MIB };
 

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "transfer/transfer_chunk.h"
-#include "transfer/transfer_frame.h"
+#include "lib/base/random.h"
+#include "lib/transfer/transfer_chunk.h"
+#include "lib/transfer/transfer_frame.h"
 
 static const struct transfer_frame samples[] = {
     {.kind = TRANSFER_FILE, .file_bytes = TRANSFER_FILE_MAX, .data_bytes = 7, .hash = {{1}}},

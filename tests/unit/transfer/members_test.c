@@ -12,12 +12,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/os/os_file.h"
+#include "lib/os/os_tcp.h"
+#include "lib/transfer/transfer_chunk.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/transfer/tunnel.h"
-#include "os/os_file.h"
-#include "os/os_tcp.h"
-#include "transfer/transfer_chunk.h"
 
 enum { SENDER, RECEIVER, THIRD, MEMBERS };
 enum { SIZE = 8 * TRANSFER_CHUNK_SIZE + 1000 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
-#include "transfer/transfer_pace.h"
+#include "lib/base/random.h"
+#include "lib/transfer/transfer_pace.h"
 
 /* One link with a queue that never drops, in steps of a millisecond. */
 enum { HISTORY_MS = 4096 };

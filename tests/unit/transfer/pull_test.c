@@ -2,10 +2,10 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "transfer/transfer_chunk.h"
-#include "transfer/transfer_pull.h"
-#include "transfer/transfer_retry.h"
+#include "lib/base/random.h"
+#include "lib/transfer/transfer_chunk.h"
+#include "lib/transfer/transfer_pull.h"
+#include "lib/transfer/transfer_retry.h"
 
 /* A chunk is one byte here, which is also its hash. 0 is a hole. */
 enum { CHUNKS_MAX = 700 };

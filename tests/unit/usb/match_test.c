@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
-#include "usb/core/match.h"
+#include "lib/base/random.h"
+#include "services/usb/core/match.h"
 
 static struct usb_list list;
 static struct usb_claims claims;

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
-#include "usb/sysfs/sysfs.h"
+#include "lib/os/os_file.h"
+#include "services/usb/sysfs/sysfs.h"
 
 /* A made-up /sys and /dev. tests/system/usb/devices has a disk that is really mounted. */
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/limits.h"
-#include "base/mac.h"
+#include "lib/base/limits.h"
+#include "lib/model/mac.h"
 #include "vm/net/vm_address.h"
 
 /* Which addresses a VM gets. */

@@ -2,13 +2,13 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "base/number.h"
-#include "base/random.h"
-#include "base/vm_fields.h"
+#include "lib/base/name.h"
+#include "lib/base/number.h"
+#include "lib/base/random.h"
+#include "lib/model/vm_fields.h"
 #include "vm/core/vm_shares.h"
 
-/* One machine with model guests. Each second runs the cores as vm/host/vm_balloons.c does. */
+/* One machine with model guests. Each second runs the cores as vm/host/running/vm_balloons.c does. */
 
 #define MIB ((uint64_t)1 << 20)
 

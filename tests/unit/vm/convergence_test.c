@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "move/core/move_source.h"
+#include "services/move/core/move_source.h"
 #include "vm/core/vm_convergence.h"
 
 #define MB 1e6

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "base/step.h"
 #include "core_rig.h"
+#include "lib/base/step.h"
 
 /* What users are told about a guest's boot, and the hardware that the guest keeps. */
 

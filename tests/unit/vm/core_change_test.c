@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-#include "base/vm_fields.h"
 #include "core_rig.h"
+#include "lib/model/vm_fields.h"
 
 /* A new config for a VM, and the sizes that its guest still has. */
 

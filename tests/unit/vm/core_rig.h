@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/core/vm.h"
 
 /* One VM and a clock. The core is fed events; each test reads as the updates that came out. */
@@ -67,8 +67,9 @@ static inline void step(enum vm_event_kind kind)
 /* "persist publish launch": the updates of the last step. */
 static inline const char *updates(void)
 {
-    static const char *const names[] = {"publish", "connect", "continue", "press",   "kill",
-                                        "forget",  "files",   "persist",  "removed", "launch"};
+    static const char *const names[] = {"publish", "connect", "continue", "press",
+                                        "quit",    "kill",    "forget",   "files",
+                                        "persist", "removed", "launch"};
     static char text[128];
     text[0] = 0;
     for (uint32_t i = 0; i < update.count; i++) {

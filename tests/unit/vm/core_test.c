@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "base/step.h"
+#include "lib/base/step.h"
 #include "core_rig.h"
 
 Test(vm, whole_life)
@@ -45,10 +45,84 @@ Test(vm, guest_that_ignores_the_button_is_pressed_again_and_then_killed)
     for (int i = 0; i < 10; i++)
         pass(ppn_seconds(5));
     pass(ppn_seconds(5));
+    EXPECT("quit");
+    cr_expect_eq(vm_deadline(&vm).ns, ppn_after(now, ppn_seconds(VM_QUIT_S)).ns);
+    pass(ppn_seconds(VM_QUIT_S));
     EXPECT("kill");
     cr_expect_eq(vm_deadline(&vm).ns > now.ns, true);
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_STOPPED);
+}
+
+static void step_quit(enum vm_event_kind kind)
+{
+    cr_assert_eq(vm_step(&vm, now, &(struct vm_event){.kind = kind, .quit = true}, &update),
+                 PPN_OK);
+}
+
+Test(vm, the_owner_forces_it_off_without_the_power_button)
+{
+    run();
+    step_quit(VM_EVENT_KILL);
+    EXPECT("persist publish quit");
+    step_quit(VM_EVENT_KILL);
+    EXPECT("");
+    step(VM_EVENT_QMP_LOST);
+    step(VM_EVENT_EXITED);
+    STATE(PPN_VM_STOPPED);
+    cr_expect_str_eq(vm.record.status.reason, "");
+    cr_expect_eq(vm_deadline(&vm).ns, PPN_NEVER.ns);
+}
+
+Test(vm, a_stop_does_not_resume_a_guest_that_is_being_forced_off)
+{
+    run();
+    step(VM_EVENT_HOST_OFF);
+    pass(ppn_seconds(60));
+    EXPECT("quit");
+    step(VM_EVENT_STOP);
+    EXPECT("persist publish");
+}
+
+Test(vm, a_guest_that_must_not_run_is_killed_even_while_qemu_quits)
+{
+    static const struct vm_event reasons[] = {
+        {.kind = VM_EVENT_KILL}, {.kind = VM_EVENT_DISOWN}, {.kind = VM_EVENT_HALT, .force = true}};
+
+    for (size_t i = 0; i < 2 * (sizeof(reasons) / sizeof(reasons[0])); i++) {
+        run();
+        if (i % 2 == 1)
+            step_quit(VM_EVENT_KILL);
+        cr_assert_eq(vm_step(&vm, now, &reasons[i / 2], &update), PPN_OK);
+        cr_expect(strstr(updates(), "kill") && !strstr(updates(), "quit"), "%zu", i);
+    }
+}
+
+Test(vm, qemu_does_not_quit_if_it_is_silent_or_must_not_write)
+{
+    run();
+    step(VM_EVENT_QMP_LOST);
+    step_quit(VM_EVENT_KILL);
+    EXPECT("persist publish kill");
+
+    run();
+    vm.damage.metadata = true;
+    step_quit(VM_EVENT_KILL);
+    EXPECT("persist publish kill");
+
+    run();
+    vm.record.transit = (struct vm_transit){.overlays = 1, .sealed = true};
+    step_quit(VM_EVENT_KILL);
+    EXPECT("persist publish kill");
+}
+
+Test(vm, the_next_daemon_kills_a_qemu_that_has_not_quit)
+{
+    for (int wanted = 0; wanted < 2; wanted++) {
+        restore(PPN_VM_STOPPING, wanted, VM_DISK_KEPT);
+        step_quit(VM_EVENT_RESTORED_ALIVE);
+        EXPECT("kill");
+    }
 }
 
 Test(vm, windows_gets_time_for_its_updates_whatever_stops_it)
@@ -66,7 +140,7 @@ Test(vm, windows_gets_time_for_its_updates_whatever_stops_it)
         step(VM_EVENT_TIME);
         cr_expect_not(vm.killed, "way %zu", i);
         pass(ppn_seconds(60));
-        EXPECT("kill");
+        EXPECT(ways[i] == VM_EVENT_RESTORED_ALIVE ? "kill" : "quit");
     }
 }
 

@@ -106,7 +106,7 @@ Test(vm, a_removal_waits_for_the_guest_also_under_the_next_daemon)
     step(VM_EVENT_RUNNING);
     EXPECT("press");
     pass(ppn_seconds(60));
-    EXPECT("kill");
+    EXPECT("quit");
     step(VM_EVENT_EXITED);
     STATE(PPN_VM_TRASHED);
     cr_expect(strstr(vm.record.status.reason, "by force"));

@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/features.h"
-#include "host/cpu_type.h"
-#include "vm/host/vm_file.h"
+#include "lib/host/cpu_type.h"
+#include "lib/model/features.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_argv.h"
 
 #define BY_KVM    ",+ss,+vmx,+tsc-adjust"
@@ -230,13 +230,9 @@ Test(cpu, the_machine_that_limits_the_pool_is_named)
 
 Test(cpu, who_counts_for_the_pool)
 {
-    struct vm_cpu_pool older = {0};
-    vm_cpu_pool_add(&older, "old", &(struct ppn_profile){.features = PPN_FEATURE_CPU_TYPES - 1},
-                    true);
     cr_expect_eq(shared(PPN_CPU_HASWELL, PPN_CPU_NEHALEM, true), PPN_CPU_HASWELL);
     cr_expect_eq(shared(PPN_CPU_HASWELL, PPN_CPU_DEFAULT, false), PPN_CPU_HASWELL);
     cr_expect_eq(shared(PPN_CPU_DEFAULT, PPN_CPU_HASWELL, false), PPN_CPU_DEFAULT);
-    cr_expect_eq(vm_cpu_default_type(&older, PPN_CPU_HASWELL), PPN_CPU_DEFAULT);
     cr_expect_eq(vm_cpu_given(PPN_CPU_HASWELL, PPN_CPU_IVY_BRIDGE), PPN_CPU_IVY_BRIDGE);
     cr_expect_eq(vm_cpu_given(PPN_CPU_HASWELL, PPN_CPU_DEFAULT), PPN_CPU_DEFAULT);
     cr_expect_eq(vm_cpu_given(PPN_CPU_DEFAULT, PPN_CPU_HASWELL), PPN_CPU_DEFAULT);
@@ -337,35 +333,27 @@ Test(cpu, a_supported_model_needs_the_profile_and_supported_hardware)
     cr_expect_not(starts_with(qemu, "model="));
 }
 
-Test(cpu, only_a_new_windows_vm_in_an_upgraded_pool_gets_the_profile)
+Test(cpu, only_a_new_windows_vm_gets_the_profile)
 {
-    struct vm_cpu_pool pool = pool_of(PPN_CPU_HASWELL, PPN_CPU_DEFAULT, false);
     struct ppn_demand asked = {0};
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_DEFAULT);
+    cr_expect_eq(vm_cpu_default_profile(&asked), PPN_CPU_PROFILE_DEFAULT);
 
     asked.windows = true;
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_WINDOWS);
+    cr_expect_eq(vm_cpu_default_profile(&asked), PPN_CPU_PROFILE_WINDOWS);
     asked.cpu_profile = PPN_CPU_PROFILE_STANDARD;
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_STANDARD);
+    cr_expect_eq(vm_cpu_default_profile(&asked), PPN_CPU_PROFILE_STANDARD);
     asked = (struct ppn_demand){.windows = true, .cpu_type = PPN_CPU_HOST};
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_WINDOWS);
+    cr_expect_eq(vm_cpu_default_profile(&asked), PPN_CPU_PROFILE_WINDOWS);
     asked.cpu_type = PPN_CPU_HASWELL;
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_DEFAULT);
-
-    asked.cpu_type = PPN_CPU_DEFAULT;
-    vm_cpu_pool_add(&pool, "old", &(struct ppn_profile){.features = PPN_FEATURE_CPU_PROFILES - 1},
-                    true);
-    cr_expect_eq(vm_cpu_default_profile(&pool, &asked), PPN_CPU_PROFILE_DEFAULT);
+    cr_expect_eq(vm_cpu_default_profile(&asked), PPN_CPU_PROFILE_DEFAULT);
 }
 
-Test(cpu, an_older_release_gets_no_vm_with_the_profile)
+Test(cpu, the_profile_raises_the_version_of_the_record)
 {
     static struct vm_record record = {.config.demand.cpu_profile = PPN_CPU_PROFILE_STANDARD};
-    cr_expect(ppn_demand_features(&record.config.demand) == 0);
     cr_expect_leq(vm_file_version(&record), VM_FILE_DISKS_VERSION);
 
     record.config.demand.cpu_profile = PPN_CPU_PROFILE_WINDOWS;
-    cr_expect(ppn_demand_features(&record.config.demand) == PPN_FEATURE_CPU_PROFILES);
     cr_expect_gt(vm_file_version(&record), VM_FILE_DISKS_VERSION);
 }
 

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/name.h"
-#include "base/random.h"
+#include "lib/base/name.h"
+#include "lib/base/random.h"
 #include "vm/net/vm_dhcp.h"
 #include "vm/net/vm_packet.h"
 

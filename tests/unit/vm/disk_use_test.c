@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
 
 /* ---- the table ---- */
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "vm/core/vm_eviction.h"
 
 #define GIB (1ULL << 30)

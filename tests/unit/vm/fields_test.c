@@ -3,16 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/disk_layout.h"
-#include "base/mac.h"
-#include "base/random.h"
-#include "base/tags.h"
-#include "base/vm_fields.h"
+#include "lib/base/random.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/mac.h"
+#include "lib/model/tags.h"
+#include "lib/model/vm_fields.h"
+#include "pool/wire/scan.h"
+#include "pool/wire/vm.h"
 #include "vm/core/vm.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/json/vm_json.h"
-#include "wire/scan.h"
-#include "wire/vm.h"
 
 /* The table of a VM's fields. The values are drawn by the table, so a new row is tested too. */
 

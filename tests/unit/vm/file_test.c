@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/core/vm.h"
 #include "vm/core/vm_start.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 
 /* The record beside the disk, and the order in which VMs start. */
 

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/vm_fields.h"
 #include "core_rig.h"
+#include "lib/model/vm_fields.h"
 #include "vm/arrival/vm_verify.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/json/vm_manifest.h"
 #include "vm/net/vm_nic_rules.h"
 #include "vm/secret/vm_firewall_tag.h"
@@ -36,7 +36,6 @@ Test(firewall, it_makes_a_vm_private_and_excludes_a_lan_interface)
 
     cr_assert_eq(ppn_vm_config_change(&config, &offline, NULL), PPN_OK);
     cr_expect(config.demand.private_only);
-    cr_expect((ppn_demand_features(&config.demand) & PPN_FEATURES_OF_FORMATS) != 0);
     cr_expect_eq(ppn_vm_config_change(&config, &lan, NULL), PPN_ERROR_INVALID);
     cr_expect_eq(ppn_vm_config_change(&config, &rented, NULL), PPN_ERROR_INVALID);
 }

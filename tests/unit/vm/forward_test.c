@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <sched.h>
 
-#include "os/os_process.h"
+#include "lib/os/os_process.h"
 #include "vm/net/vm_forward6.h"
 #include "vm/net/vm_sysctl.h"
 

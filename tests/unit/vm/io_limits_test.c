@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 /* A stand-in for QEMU answers the commands, because a real one cannot be made to refuse a limit.
  * tests/system/vm/io-limits runs the real one. */
-#include "vm/host/vm_io_limits.h"
+#include "vm/host/running/vm_io_limits.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "vm/host/vm_state.h"
+#include "vm/host/state/vm_state.h"
 
 enum { IOPS = 50 };
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_keys.h"
+#include "vm/host/state/vm_runtime.h"
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_keys.h"
-#include "vm/host/vm_runtime.h"
 
 /* The keys of a real vm_host, in a real tmpfs. The hooks stand for the pool. */
 

@@ -3,7 +3,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/write_log/send/log_send_nbd.h"
 
 #define SECTOR UINT64_C(512)

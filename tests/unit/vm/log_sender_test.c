@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/write_log/core/write_log_sender.h"
 
 enum { TIMEOUT = WRITE_LOG_TIMEOUT_MS, LARGE = 256 * 1024, BYTES_PER_MS_AT_100_MBIT = 11000 };

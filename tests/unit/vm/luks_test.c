@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "encryption/keys/core/vm_key.h"
-#include "os/os_child.h"
-#include "os/os_file.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "pool/keys/vm_key.h"
 #include "vm/disk/vm_luks_copy.h"
 
 /* Tests containers with the real qemu-img under its filter. Creating one takes seconds, so each

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* The loop and the worker are real. A stand-in for the kernel blocks each write of the limits until
  * the test lets it end. tests/machines/min-memory runs the real one. */
-#include "vm/host/vm_memory_limits.h"
+#include "vm/host/running/vm_memory_limits.h"
 
 #include <criterion/criterion.h>
 #include <semaphore.h>
 #include <string.h>
 
-#include "vm/host/vm_balloons.h"
-#include "vm/host/vm_state.h"
+#include "vm/host/running/vm_balloons.h"
+#include "vm/host/state/vm_state.h"
 
 enum : uint64_t { SIZE = 1024 << 20, MINIMUM = 450 << 20, MORE = 600 << 20 };
 

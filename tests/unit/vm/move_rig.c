@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/random.h"
-#include "os/os_file.h"
-#include "os/os_process.h"
-#include "os/os_worker.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_keys.h"
+#include "lib/base/random.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_worker.h"
+#include "vm/host/state/vm_file.h"
+#include "vm/host/state/vm_keys.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/migrate/vm_moves.h"
 #include "vm/qemu/vm_launch.h"

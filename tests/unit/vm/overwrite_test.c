@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/slice.h"
-#include "os/os_file.h"
+#include "lib/base/slice.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_overwrite.h"
-#include "vm/host/vm_conversion_files.h"
+#include "vm/host/state/vm_conversion_files.h"
 
 enum { MIB = 1 << 20, STEPS_MAX = 16 };
 

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "vm/core/vm_internal.h"
 #include "vm/net/vm_nic.h"
 #include "vm/net/vm_nic_rules.h"

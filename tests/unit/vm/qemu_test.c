@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "os/os_stream.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_stream.h"
 #include "vm/job/vm_script.h"
 #include "vm/qemu/vm_launch.h"
 #include "vm/qemu/vm_qmp.h"

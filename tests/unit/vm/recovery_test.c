@@ -3,10 +3,10 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/mac.h"
-#include "encryption/keys/core/backup_key.h"
+#include "lib/model/mac.h"
+#include "pool/keys/backup_key.h"
 #include "vm/arrival/vm_verify.h"
-#include "vm/host/vm_hardware_id.h"
+#include "vm/host/control/vm_hardware_id.h"
 #include "vm/net/vm_address.h"
 
 static const uint8_t seed[KEYS_SIZE] = {1}, other_seed[KEYS_SIZE] = {2};

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/swtpm.h"
 #include "core_rig.h"
-#include "os/os_file.h"
+#include "lib/model/swtpm.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_timeline.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/qemu/vm_argv.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_launch.h"

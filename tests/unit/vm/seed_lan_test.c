@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/mac.h"
-#include "base/random.h"
+#include "lib/base/random.h"
+#include "lib/model/mac.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_login.h"
 #include "vm/guest/vm_seed.h"

@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/name.h"
+#include "lib/base/name.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_login.h"
 #include "vm/guest/vm_seed.h"
@@ -78,7 +78,8 @@ static const char *const golden[] = {
     "\"backing\":null}",
     "-blockdev",
     "{\"driver\":\"qcow2\",\"node-name\":\"disk\",\"backing\":\"base\",\"read-only\":false,"
-    "\"l2-cache-size\":536870912,\"refcount-cache-size\":67108864,"
+    "\"l2-cache-size\":536870912,\"refcount-cache-size\":67108864,\"cache-clean-interval\":0,"
+    "\"l2-cache-entry-size\":8192,"
     "\"discard\":\"unmap\",\"file\":{\"driver\":\"file\",\"node-name\":\"disk-file\","
     "\"filename\":\"disk.qcow2\",\"discard\":\"unmap\"}}",
     "-device",

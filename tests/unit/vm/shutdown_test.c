@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "vm/host/vm_shutdown.h"
-#include "vm/host/vm_state.h"
+#include "vm/host/running/vm_shutdown.h"
+#include "vm/host/state/vm_state.h"
 
 enum { PRESS_EVERY_S = 5, NEVER = -1 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/limits.h"
+#include "lib/base/limits.h"
 #include "vm/core/vm.h"
 
 enum { NOT_KNOWN = PPN_VMS_MAX, CASE_SLOTS = 4 };

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "vm/disk/vm_snapshot_plan.h"
 
 /* Tests the plan against a model of the disk, the list and the guest, with a possible fault around

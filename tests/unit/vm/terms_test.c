@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/mac.h"
+#include "lib/model/mac.h"
 #include "vm/arrival/vm_verify.h"
 #include "vm/net/vm_address.h"
 

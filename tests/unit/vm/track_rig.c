@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "track_rig.h"
-#include "base/json.h"
+#include "lib/base/json.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -11,13 +11,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_child.h"
-#include "os/os_file.h"
-#include "vm/host/vm_hold.h"
-#include "vm/host/vm_shared.h"
+#include "lib/os/os_child.h"
+#include "lib/os/os_file.h"
+#include "vm/host/control/vm_hold.h"
+#include "vm/host/state/vm_shared.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_bitmaps.h"
-#include "vm/increment/vm_increment_file.h"
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_qmp_call.h"
 
@@ -125,7 +124,8 @@ size_t bitmap_count(void)
     json_t *nodes = qmp("query-named-block-nodes", NULL), *jobs = qmp("query-jobs", NULL);
     size_t count = json_array_size(
         json_object_get(ppn_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"));
-    CHECK(json_array_size(jobs) == 0 && !ppn_json_item(nodes, "node-name", "increment"));
+    CHECK(json_array_size(jobs) == 0 && !ppn_json_item(nodes, "node-name", "increment") &&
+          !ppn_json_item(nodes, "node-name", "marks"));
     json_decref(nodes);
     json_decref(jobs);
     return count;
@@ -290,7 +290,7 @@ static void on_increment(void *context, const struct vm_increment *increment,
     CHECK(consumer->round && !increment != !failure);
     consumer->increment = increment ? *increment : (struct vm_increment){0};
     consumer->failure = failure ? *failure : (struct ppn_failure){0};
-    consumer->exported = increment && increment->outcome == VM_INCREMENT_TAKEN && !consumer->file;
+    consumer->exported = increment && increment->outcome == VM_INCREMENT_TAKEN;
     consumer->received = (struct vm_stream_result){0};
     if (!consumer->exported)
         consumer->round = NULL;
@@ -321,7 +321,7 @@ static void request(struct consumer *consumer)
                                            .timeout = consumer->timeout,
                                            .done = on_increment,
                                            .context = consumer,
-                                           .on_event = consumer->file ? NULL : on_event,
+                                           .on_event = on_event,
                                            .filled_bytes = consumer->filled_bytes,
                                            .flat = consumer->flat,
                                            .halves = consumer->halves};
@@ -345,56 +345,13 @@ enum vm_increment_outcome sink_wait(struct consumer *consumer)
     return consumer->increment.outcome;
 }
 
-struct reading {
-    struct consumer *consumer;
-    int fd, raw;
-    uint64_t end;
-};
-
-/* The ranges go into a raw file, which must then be the same as what qemu-img made. */
-static enum ppn_error read_range(void *context, const struct vm_range *range)
-{
-    static uint8_t bytes[MIB];
-    struct reading *reading = context;
-    uint64_t block =
-        reading->consumer->block_bytes ? reading->consumer->block_bytes : VM_INCREMENT_BLOCK_MIN;
-    CHECK(
-        range->offset == reading->end ||
-        (range->offset > reading->end && range->offset % block == 0 && reading->end % block == 0));
-    reading->end = range->offset + range->bytes;
-    *(range->zero ? &reading->consumer->zero_bytes : &reading->consumer->data_bytes) +=
-        range->bytes;
-    if (range->zero)
-        CHECK(fallocate(reading->raw, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                        (off_t)range->offset, (off_t)range->bytes) == 0);
-    for (uint64_t at = 0; !range->zero && at < range->bytes; at += sizeof(bytes)) {
-        size_t size = range->bytes - at < sizeof(bytes) ? range->bytes - at : sizeof(bytes);
-        CHECK(pread(reading->fd, bytes, size, (off_t)(range->file_offset + at)) == (ssize_t)size);
-        CHECK(pwrite(reading->raw, bytes, size, (off_t)(range->offset + at)) == (ssize_t)size);
-    }
-    return PPN_OK;
-}
-
-static void apply_ranges(struct consumer *consumer)
-{
-    struct reading reading = {.consumer = consumer,
-                              .fd = open(consumer->increment.path, O_RDONLY | O_CLOEXEC),
-                              .raw = open(sink_file(consumer, "raw"), O_RDWR | O_CLOEXEC)};
-    uint64_t disk_bytes = 0;
-    consumer->data_bytes = consumer->zero_bytes = 0;
-    CHECK(ftruncate(reading.raw, (off_t)consumer->increment.disk_bytes) == 0);
-    CHECK(!vm_increment_ranges(reading.fd, &disk_bytes, read_range, &reading, &rig.failure));
-    CHECK(disk_bytes == consumer->increment.disk_bytes);
-    CHECK((uint64_t)lseek(reading.fd, 0, SEEK_END) == consumer->increment.file_bytes);
-    close(reading.fd);
-    close(reading.raw);
-}
-
 static uint64_t zero_bytes_of(const char *path)
 {
     const char *const argv[] = {"qemu-img", "map", "--output=json", path, NULL};
     struct os_child_result map;
-    CHECK(!os_child_run_sync(&(struct os_child_config){.argv = argv}, &map, &rig.failure));
+    /* Each of the guest's numbers adds extents, and a slow run has time for many. */
+    struct os_child_config config = {.argv = argv, .output_max = 16 * MIB};
+    CHECK(!os_child_run_sync(&config, &map, &rig.failure) && !map.truncated);
     json_t *extents = json_loads((const char *)map.out.data, 0, NULL);
     uint64_t bytes = 0;
     CHECK(json_is_array(extents));
@@ -417,23 +374,18 @@ void sink_apply(struct consumer *consumer)
         CHECK(consumer->flat
                   ? RUN("qemu-img", "create", "-qfqcow2", disk, "1M")
                   : RUN("qemu-img", "create", "-qfqcow2", "-Fraw", "-b", rig.base, disk));
-        CHECK(RUN("cp", consumer->flat ? "/dev/null" : rig.base, sink_file(consumer, "raw")));
     }
-    const char *increment = consumer->file ? consumer->increment.path : sink_file(consumer, "in");
-    if (consumer->file) {
-        apply_ranges(consumer);
-    } else {
-        CHECK(RUN("qemu-img", "check", "-q", increment));
-        consumer->data_bytes = consumer->received.data_bytes;
-        consumer->zero_bytes = zero_bytes_of(increment);
-        consumer->filled_bytes = consumer->received.filled_bytes;
-    }
+    const char *increment = sink_file(consumer, "in");
+    CHECK(RUN("qemu-img", "check", "-q", increment));
+    consumer->data_bytes = consumer->received.data_bytes;
+    consumer->zero_bytes = zero_bytes_of(increment);
+    consumer->filled_bytes = consumer->received.filled_bytes;
     (void)snprintf(options, sizeof(options),
                    "driver=qcow2,file.filename=%s,backing.driver=qcow2,backing.file.filename=%s",
                    increment, sink_file(consumer, "qcow2"));
     CHECK(RUN("qemu-img", "commit", "-qd", "-tunsafe", "--image-opts", options));
-    CHECK(consumer->file || RUN("qemu-img", "convert", "-qOraw", sink_file(consumer, "qcow2"),
-                                sink_file(consumer, "raw")));
+    CHECK(RUN("qemu-img", "convert", "-qOraw", sink_file(consumer, "qcow2"),
+              sink_file(consumer, "raw")));
     consumer->point = consumer->increment.point;
     vm_increment_discard(here->host, &rig.spec.id, consumer->name);
 }
@@ -463,8 +415,6 @@ bool sink_follows(struct consumer *consumer)
     bool lost = sink_catch_up(consumer);
     CHECK(RUN("qemu-img", "compare", "-qU", node_file(here, "vms", "disk.qcow2"),
               sink_file(consumer, "qcow2")));
-    CHECK(!consumer->file || RUN("qemu-img", "compare", "-q", "-fraw", sink_file(consumer, "raw"),
-                                 sink_file(consumer, "qcow2")));
     if (runs)
         guest_pauses(false);
     return !lost;

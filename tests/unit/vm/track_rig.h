@@ -19,7 +19,6 @@ struct consumer {
     uint32_t block_bytes; /* 0: the least */
     bool flat;            /* it has no base image */
     bool freeze, new_point;
-    bool file;   /* it gets a file, as a node of 0.3.0 does, and no stream */
     bool halves; /* it takes a first increment in slices */
     bool stalls; /* it reads its stream only after sink_read */
     struct ppn_duration timeout;

@@ -4,7 +4,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 
 static void transit(struct vm_transit wanted)
 {

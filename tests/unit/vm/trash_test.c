@@ -14,16 +14,16 @@
 #include <unistd.h>
 
 #include "../store/store_faults.h"
-#include "base/log.h"
-#include "base/name.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_process.h"
-#include "os/os_worker.h"
-#include "vm/host/vm_aside.h"
-#include "vm/host/vm_file.h"
+#include "lib/base/log.h"
+#include "lib/base/name.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_worker.h"
+#include "vm/host/control/vm_aside.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
 
 /* A VM on its way into the trash, out of it, and away for good, cut off at each call that changes a
  * file: its disk is there until somebody asked to delete it. */

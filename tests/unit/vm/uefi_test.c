@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/ovmf.h"
-#include "os/os_file.h"
+#include "lib/model/ovmf.h"
+#include "lib/os/os_file.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_uefi.h"
 

@@ -14,13 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/name.h"
-#include "image/image_store.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "os/os_loop.h"
-#include "os/os_process.h"
-#include "os/os_worker.h"
+#include "lib/base/name.h"
+#include "lib/image/image_store.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_loop.h"
+#include "lib/os/os_process.h"
+#include "lib/os/os_worker.h"
 #include "vm/host/vm_host.h"
 #include "vm/qemu/vm_launch.h"
 

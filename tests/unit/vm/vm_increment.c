@@ -13,22 +13,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "os/os_clock.h"
-#include "os/os_space.h"
+#include "lib/base/json.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_space.h"
 #include "track_rig.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_growth.h"
-#include "vm/host/vm_instance.h"
-#include "vm/host/vm_snapshot.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/operations/vm_growth.h"
+#include "vm/host/operations/vm_snapshot.h"
 #include "vm/job/vm_img_bitmaps.h"
 #include "vm/json/vm_json.h"
 
 static struct consumer copy = {.name = "copy"};
 static struct consumer backup = {
     .name = "backup.1", .block_bytes = MIB, .flat = true, .freeze = true};
-static struct consumer old = {.name = "old", .file = true};
+static struct consumer old = {.name = "old", .block_bytes = VM_INCREMENT_BLOCK_MIN};
 static struct vm_growth *growth;
 
 static struct vm_instance *instance(void)
@@ -243,6 +243,95 @@ static void keeps_its_point_while_it_is_read(void)
     puts("two streams keep their points while the guest writes, and go on after a cut");
 }
 
+static uint64_t scratch_bytes(void)
+{
+    struct stat file;
+    CHECK(stat(node_file(here, "vms", "increment-copy.qcow2"), &file) == 0);
+    return (uint64_t)file.st_size;
+}
+
+/* Whether the export that ppn-stream reads has ones in this range. */
+static bool round_can_read(const char *range)
+{
+    char uri[VM_PATH_MAX + 128], point[PPN_UUID_TEXT], command[64];
+    ppn_request_id_text(&copy.increment.point, point);
+    (void)snprintf(uri, sizeof(uri), "nbd+unix:///%s?socket=export.sock", point);
+    (void)snprintf(command, sizeof(command), "read -q -P 1 %s", range);
+    return RUN("env", "-C", node_file(here, "vms", ""), "qemu-io", "-rfraw", "-c", command, uri);
+}
+
+static void preserves_only_what_it_sends(void)
+{
+    guest_io("write -q -P 1 1012M 8M");
+    guest_pauses(true);
+    CHECK(!sink_catch_up(&copy));
+    guest_writes_noise("1002M 4M");
+    sink_ask_for_ever(&copy, "write -q -P 1 1036292k 4k"); /* 1012M + 4k */
+    sink_cut(&copy);
+
+    uint64_t before = scratch_bytes();
+    guest_io("write -q -P 2 1013M 7M");
+    CHECK(scratch_bytes() == before && !round_can_read("1013M 4k"));
+    guest_io("write -q -P 2 1012M 1M");
+    CHECK(scratch_bytes() < before + (512 * KIB) && round_can_read("1012M 64k"));
+
+    sink_read(&copy);
+    CHECK(sink_wait(&copy) == VM_INCREMENT_TAKEN);
+    sink_apply(&copy);
+    guest_pauses(false);
+    CHECK(sink_has(&copy, 1, "1012M 8M") && sink_follows(&copy));
+    puts("a round preserves only the blocks that it sends, and cannot read the others");
+}
+
+static bool has_no_export(void)
+{
+    json_t *exports = qmp("query-block-exports", NULL);
+    bool none = json_array_size(exports) == 0;
+    json_decref(exports);
+    return none;
+}
+
+static bool job_has_concluded(void)
+{
+    json_t *jobs = qmp("query-jobs", NULL);
+    bool concluded = ppn_json_item(jobs, "status", "concluded") != NULL;
+    json_decref(jobs);
+    return concluded;
+}
+
+/* These are the commands with which 0.6.0 cleans up. */
+static void leaves_what_the_previous_release_removes(void)
+{
+    sink_ask_for_ever(&copy, "write -q -P 3 1012M 8M");
+    json_decref(
+        qmp("block-export-del", json_pack("{s:s, s:s}", "id", "increment", "mode", "hard")));
+    UNTIL(has_no_export());
+    json_decref(qmp("job-cancel", json_pack("{s:s}", "id", "increment")));
+    UNTIL(job_has_concluded());
+    json_decref(qmp("job-dismiss", json_pack("{s:s}", "id", "increment")));
+    json_decref(qmp("blockdev-del", json_pack("{s:s}", "node-name", "increment")));
+    json_decref(qmp("blockdev-del", json_pack("{s:s}", "node-name", "marks")));
+    CHECK(bitmap_count() > 0);
+
+    restart_daemon();
+    CHECK(sink_follows(&copy));
+    puts("a round leaves only what the previous release removes");
+}
+
+/* QEMU 7.2 takes a preserved block from the live disk if the request continues into one that is not. */
+static void keeps_a_partly_overwritten_range(const char *overwrite)
+{
+    guest_io("write -q -P 1 1012M 1M");
+    sink_ask_for_ever(&copy, "write -q -P 1 1016M 4k");
+    guest_io("%s", overwrite);
+
+    sink_read(&copy);
+    CHECK(sink_wait(&copy) == VM_INCREMENT_TAKEN);
+    sink_apply(&copy);
+    CHECK(sink_has(&copy, 1, "1012M 1M") && sink_follows(&copy));
+    printf("a round keeps its point after: %s\n", overwrite);
+}
+
 /* The later round's filter then lies between the first one's scratch file and the disk. */
 static void begins_beside_a_later_round(void)
 {
@@ -323,16 +412,13 @@ static void arrives_in_slices(bool flat)
     puts("a first increment arrives in slices, also across a power cut");
 }
 
-static void gives_older_nodes_a_file(void)
+static void uses_a_stored_coarse_bitmap(void)
 {
     CHECK(sink_take(&old, VM_INCREMENT_OVERLAY) == VM_INCREMENT_TAKEN);
     guest_writes(20);
+    old.block_bytes = 0;
     CHECK(sink_follows(&old));
-    /* Its bitmap of 64 KiB serves a stream, as after an upgrade. */
-    old.file = false;
-    guest_writes(20);
-    CHECK(sink_follows(&old));
-    puts("a node of 0.3.0 gets files, and streams after its upgrade");
+    puts("a bitmap of 64 KiB, as 0.3.0 stored it, serves a stream of smaller blocks");
 }
 
 static void backs_up_beside_readers_that_hang(void)
@@ -401,6 +487,28 @@ static void follows_a_stopped_vm(void)
     start_guest();
     CHECK(sink_wait(&copy) == VM_INCREMENT_TAKEN && sink_follows(&copy));
     puts("a VM that is off gets its last increment, is then left alone, and starts at any time");
+}
+
+static void keeps_bitmaps_when_forced_off(void)
+{
+    sink_ask_for_ever(&copy, "write -q -P 5 1016M 4k");
+    CHECK(!vm_host_quit(here->host, &rig.spec.id));
+    sink_cancel(&copy);
+    UNTIL(node_state(here) == PPN_VM_STOPPED);
+    start_guest();
+    CHECK(sink_follows(&copy));
+    puts("QEMU stores its bitmaps when its guest is forced off, even during a round");
+}
+
+/* The signal to quit never arrives, because the daemon dies just before it is sent. */
+static void is_killed_by_the_next_daemon(void)
+{
+    CHECK(unlink(node_file(here, "vms", "qmp.sock")) == 0);
+    restart_daemon();
+    CHECK(vm_host_is_dying(here->host, &rig.spec.id) || node_state(here) == PPN_VM_WAITING);
+    CHECK(!vm_host_kill(here->host, &rig.spec.id));
+    UNTIL(node_state(here) == PPN_VM_STOPPED);
+    puts("the next daemon kills a QEMU that should have quit");
 }
 
 /* ---- commands ---- */
@@ -715,10 +823,6 @@ static void never_fills_the_disk(void)
     int filler = open(here->state, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     guest_io("write -q -P 8 1025M 100M");
     fill_disk(filler, 50 * MIB);
-    sink_ask(&old, VM_INCREMENT_OVERLAY);
-    UNTIL(!old.round);
-    CHECK(old.failure.code == PPN_ERROR_NO_SPACE && strstr(old.failure.text, "MiB more") &&
-          strstr(old.failure.text, "upgrade"));
     sink_ask_for_ever(&copy, "write -q -P 7 1025M 100M"); /* a stream needs no space for its data */
     sink_cancel(&copy);
     UNTIL(!instance()->tracking);
@@ -755,17 +859,23 @@ int main(int argc, char **argv)
         begins_with_all();
         takes_one_instant();
         costs_what_changed();
+        preserves_only_what_it_sends();
+        keeps_a_partly_overwritten_range("write -q -z 1012M 128k");
+        keeps_a_partly_overwritten_range("write -q -P 2 1012M 4k");
+        leaves_what_the_previous_release_removes();
         keeps_its_point_while_it_is_read();
         begins_beside_a_later_round();
         loses_increments();
         takes_only_differences();
         follows_a_stopped_vm();
+        keeps_bitmaps_when_forced_off();
         lets_a_snapshot_go_first();
         (void)grow(GIB);
         arrives_in_slices(false);
-        gives_older_nodes_a_file();
+        uses_a_stored_coarse_bitmap();
         connects_beside_backups(2);
         backs_up_beside_readers_that_hang();
+        is_killed_by_the_next_daemon();
     } else if (strcmp(argv[2], "drains") == 0) {
         connects_beside_backups(40);
     } else if (strcmp(argv[2], "large") == 0) {

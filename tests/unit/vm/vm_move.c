@@ -15,11 +15,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_hold.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/control/vm_hold.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/qemu/vm_qmp_call.h"
 #include "vm/qemu/vm_uefi.h"

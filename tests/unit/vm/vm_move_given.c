@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/os_file.h"
+#include "lib/os/os_file.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/host/vm_file.h"
-#include "vm/host/vm_instance.h"
+#include "vm/host/instance/vm_instance.h"
+#include "vm/host/state/vm_file.h"
 #include "vm_move.h"
 
 static void refuses_bad_disks(void)

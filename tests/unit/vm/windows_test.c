@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/vm_fields.h"
+#include "lib/model/vm_fields.h"
 #include "vm/disk/vm_vmgenid.h"
-#include "vm/host/vm_file.h"
+#include "vm/host/state/vm_file.h"
 #include "vm/json/vm_manifest.h"
 #include "vm/qemu/vm_argv.h"
 
@@ -98,13 +98,11 @@ Test(windows, only_the_new_devices_raise_versions)
     struct ppn_demand *demand = &record.config.demand;
 
     demand->windows = record.status.saw_virtio = true;
-    cr_expect_eq(ppn_demand_features(demand), PPN_FEATURE_SCREEN);
     cr_expect_eq(vm_file_version(&record), VM_FILE_DEVICES_VERSION);
     cr_expect_eq(vm_manifest_version(&record.config), VM_MANIFEST_PLAIN_VERSION);
 
     for (size_t i = 0; i < sizeof(each) / sizeof(each[0]); i++) {
         demand->devices = each[i];
-        cr_expect(ppn_demand_features(demand) & PPN_FEATURE_WINDOWS_DEVICES);
         cr_expect_eq(vm_file_version(&record), VM_FILE_WINDOWS_VERSION);
         cr_expect_eq(vm_manifest_version(&record.config), VM_MANIFEST_PLAIN_WINDOWS_VERSION);
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "devices/vpn/core/election.h"
+#include "services/devices/vpn/core/election.h"
 
 static const struct vpn_candidate remote = {.available = true};
 static const struct vpn_candidate office = {.available = true, .in_office = true};

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "base/rights.h"
-#include "wake/core/wake_plan.h"
-#include "wake/what_if_cut.h"
+#include "lib/model/rights.h"
+#include "services/wake/core/wake_plan.h"
+#include "services/wake/what_if_cut.h"
 
 static struct ppn_instant at(int64_t seconds)
 {
@@ -60,7 +60,7 @@ Test(wake, what_if_names_what_keeps_a_machine_off)
     enum { LAPTOP = PPN_WAKE_MANAGED | PPN_WAKE_BATTERY | PPN_WAKE_ALARM | PPN_WAKE_LAN };
     for (uint8_t i = 0; i < 2; i++) {
         profiles[i] = (struct ppn_profile){
-            .features = PPN_FEATURE_WAKE,
+            .features = PPN_FEATURES_ALL,
             .link = PPN_LINK_CABLE,
             .wake = {.mac = {2, i}, .abilities = LAPTOP},
             .candidate_count = 1,

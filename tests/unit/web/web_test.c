@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "api/api_route.h"
-#include "base/endpoint.h"
-#include "base/id.h"
+#include "lib/base/id.h"
+#include "lib/model/endpoint.h"
 #include "web/core/web_gate.h"
 #include "web/core/web_reply.h"
 #include "web/web_arguments.h"
@@ -337,10 +337,10 @@ Test(route, only_these_changes_need_no_passkey)
     static const char expected[] =
         "backups backup-places/*/verify "
         "proofs vms/*/stop vms/*/start vms/*/restart vms/*/snapshots vms/*/encrypt "
-        "vms/*/notes nodes/*/notes vms/*/keyboard nodes/*/cordon nodes/*/uncordon vms "
-        "vm-creations images/* "
-        "images/*/fetch passkey passkey passkey/nonces passkey/approvals passkey/imports/* "
-        "vpn/on nodes/*/takeover https/on alerts/*/test vms/*/move vms/*/copy upgrade/release ";
+        "vms/*/notes nodes/*/notes vms/*/keyboard "
+        "passkey passkey passkey/nonces passkey/approvals passkey/imports/* "
+        "vpn/on nodes/*/takeover https/on images/* images/*/fetch nodes/*/cordon nodes/*/uncordon "
+        "alerts/*/test vms/*/move vms/*/copy upgrade/release vms vm-creations ";
     char target[WEB_TARGET_MAX], free[WEB_TARGET_MAX] = "";
     size_t count;
     const struct api_route *routes = api_routes(&count);

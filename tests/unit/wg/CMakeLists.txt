@@ -1,4 +1,4 @@
-ppn_test(unit_wg SOURCES path_world.c path_test.c path_mtu_test.c relay_test.c relay_vpn_test.c wg_test.c wg_path_test.c wg_random_test.c device_peers_test.c device_tools_test.c LINK ppn_wg ppn_wg_shell)
+ppn_test(unit_wg SOURCES path_world.c path_test.c path_mtu_test.c path_quiet_test.c relay_test.c relay_vpn_test.c wg_test.c wg_path_test.c wg_random_test.c device_peers_test.c device_tools_test.c LINK ppn_wg ppn_wg_shell)
 
 add_executable(wg_two_namespaces_end two_namespaces_end.c)
 target_link_libraries(wg_two_namespaces_end PRIVATE ppn_wg_shell)

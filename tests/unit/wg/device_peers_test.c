@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 
 #define KEY(byte)                                                                                  \
     "public_key=" byte "00000000000000000000000000000000000000000000000000000000000000\n"

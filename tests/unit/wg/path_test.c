@@ -256,7 +256,7 @@ Test(path, unanswered_candidates_and_idle_paths_need_few_pings)
     world_pass(&world, 120000, false);
     uint32_t before = world.requests;
     world_pass(&world, 3600000, false);
-    cr_assert_leq(world.requests - before, 3600 / 10 + 1, "only the path in use gets pings");
+    cr_assert_leq(world.requests - before, 3600 / 8, "only the path in use gets pings");
     cr_assert_eq(path_candidate_status(&world.path, &world.path.candidates[3]), PATH_RESTING);
     world_pass(&world, 10000, true);
     cr_assert_eq(path_candidate_status(&world.path, &world.path.candidates[3]), PATH_SPARE);

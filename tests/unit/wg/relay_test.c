@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "wg/relay/relay.h"
 
 static struct ppn_instant at_ms(int64_t ms)

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "wg/relay/mac1.h"
 #include "wg/relay/relay_vpn.h"
 

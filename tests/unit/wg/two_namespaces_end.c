@@ -11,11 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/log.h"
-#include "os/os_address.h"
-#include "os/os_clock.h"
-#include "os/os_loop.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
+#include "lib/os/os_address.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_loop.h"
 #include "wg/device.h"
 
 enum { LINE_MAX_BYTES = 4096, MEMBERS_MAX = 8 };

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "lib/base/random.h"
 #include "wg/wg.h"
 
 /* The core against a model of a WireGuard device, under events in any order: members come and go,

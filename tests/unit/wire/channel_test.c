@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "wire/channel.h"
+#include "pool/wire/channel.h"
 
 struct side {
     struct wire_channel channel;
@@ -269,7 +269,7 @@ Test(wire_channel, a_record_over_the_buffer_is_refused_at_its_size)
     cr_assert(deliver(&server, prefix, 4) == PPN_ERROR_TOO_BIG);
 }
 
-/* The shortcut of wire/channel.c: a stream started by init_pull with a given header writes what a
+/* The shortcut of pool/wire/channel.c: a stream started by init_pull with a given header writes what a
  * stream started by init_push with the same header reads, and the other way round. */
 Test(wire_channel, init_pull_makes_the_state_of_init_push)
 {

@@ -3,16 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/indirect.h"
+#include "lib/model/indirect.h"
 #include "gossip/gossip_msg.h"
 #include "samples.h"
-#include "wire/facts.h"
-#include "wire/fleet.h"
-#include "wire/gossip.h"
-#include "wire/log.h"
-#include "wire/peer.h"
-#include "wire/scan.h"
-#include "wire/vm.h"
+#include "pool/wire/facts.h"
+#include "pool/wire/fleet.h"
+#include "pool/wire/gossip.h"
+#include "pool/wire/log.h"
+#include "pool/wire/peer.h"
+#include "pool/wire/scan.h"
+#include "pool/wire/vm.h"
 
 static struct samples samples;
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "wire/facts.h"
-#include "wire/peer.h"
-#include "wire/vm.h"
+#include "pool/wire/facts.h"
+#include "pool/wire/peer.h"
+#include "pool/wire/vm.h"
 
 static uint8_t bytes[WIRE_SPEC_MAX];
 

@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "wire/path.h"
+#include "pool/wire/path.h"
 
 struct person {
     struct ppn_node_id id;

@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "wire/facts.h"
-#include "wire/fleet.h"
-#include "wire/gossip.h"
-#include "wire/join.h"
-#include "wire/log.h"
-#include "wire/ownership.h"
-#include "wire/peer.h"
-#include "wire/vm.h"
+#include "lib/base/assert.h"
+#include "pool/wire/facts.h"
+#include "pool/wire/fleet.h"
+#include "pool/wire/gossip.h"
+#include "pool/wire/join.h"
+#include "pool/wire/log.h"
+#include "pool/wire/ownership.h"
+#include "pool/wire/peer.h"
+#include "pool/wire/vm.h"
 
 static uint8_t scratch[PPN_FRAME_MAX + 4096];
 static uint8_t user_data[PPN_USER_DATA_MAX];

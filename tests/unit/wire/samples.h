@@ -7,11 +7,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/error.h"
-#include "base/facts.h"
-#include "base/slice.h"
-#include "base/vm.h"
-#include "wire/stored.h"
+#include "lib/base/error.h"
+#include "lib/model/facts.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm.h"
+#include "pool/wire/stored.h"
 
 enum { SAMPLES_MAX = 200 };
 

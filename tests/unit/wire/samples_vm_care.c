@@ -5,15 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/step.h"
-#include "failover/core/lease_codec.h"
-#include "monitor/core/metrics_codec.h"
-#include "move/core/move_codec.h"
-#include "replica/core/replica_codec.h"
+#include "lib/base/step.h"
+#include "pool/wire/keys.h"
+#include "pool/wire/ownership.h"
+#include "pool/wire/vm.h"
 #include "samples.h"
-#include "wire/keys.h"
-#include "wire/ownership.h"
-#include "wire/vm.h"
+#include "services/failover/core/lease_codec.h"
+#include "services/monitor/core/metrics_codec.h"
+#include "services/move/core/move_codec.h"
+#include "vm/replica/core/replica_codec.h"
 
 static uint8_t scratch[PPN_FRAME_MAX + 4096];
 static uint8_t filler[PPN_FRAME_MAX];
@@ -267,7 +267,7 @@ static void add_figures(struct samples *samples, bool maximal)
 {
     struct metrics_report *report = &metrics.report;
     struct metrics values = metrics_unknown();
-    for (uint32_t i = 0; i < (maximal ? METRICS_OF_MACHINE : 2); i++) {
+    for (uint32_t i = 0; i < (maximal ? METRICS_COUNT : 2); i++) {
         values.now[i] = metric_max(i);
         values.total[i] = METRIC_MAX;
     }

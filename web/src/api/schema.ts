@@ -41,8 +41,9 @@ export type FeedRelease = NonNullable<Feed["release"]>;
 export type PackageChange = NonNullable<FeedRelease["changes"]>[number];
 
 export type MachineFigures = Answer<"figures">["nodes"][number];
+export type VmFigures = Answer<"figures">["vms"][number];
 export type Updates = NonNullable<MachineFigures["updates"]>;
 export type Day = Answer<"node_figures">;
 
 /** The latest figures of a machine or a VM. */
-export type Latest = api.Figures & Partial<MachineFigures>;
+export type Latest = api.Figures & Partial<MachineFigures> & Partial<VmFigures>;

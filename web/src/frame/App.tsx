@@ -3,19 +3,33 @@ import { useCell } from "../lib/cell.ts";
 import { clock, dateTime } from "../lib/format.ts";
 import { displayName } from "../lib/names.ts";
 import { href, useRoute } from "../lib/route.ts";
-import { urgentCount } from "../screens/problems/rows.ts";
+import { Home } from "../screens/home/Home.tsx";
 import { Mine } from "../screens/person/Mine.tsx";
+import { urgentCount } from "../screens/problems/rows.ts";
 import { GlobalSearch } from "../screens/search/GlobalSearch.tsx";
 import { isShare } from "../screens/shared/apps.ts";
 import { useLink, usePool, watchPool } from "../store/live.ts";
 import { findVm, type Pool } from "../store/pool.ts";
 import { login, useSession } from "../store/session.ts";
-import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui/index.ts";
+import { opened } from "../ui/Advice.tsx";
+import { Badge, Dialog, ErrorNote, Icon, type IconName, lazy, Loading, Page } from "../ui/index.ts";
 import { Toasts } from "../ui/Toasts.tsx";
 import { Door, Refused } from "./Door.tsx";
 import { PasskeyNote } from "./PasskeyNote.tsx";
-import { Screen } from "./screens.tsx";
-import { StepDialog } from "./StepDialog.tsx";
+
+const later = () => import("./later.ts");
+const OtherScreen = lazy(
+  async () => (await later()).OtherScreen,
+  (message) => <Page title="Not loaded">{message}</Page>,
+);
+const StepDialog = lazy(
+  async () => (await later()).StepDialog,
+  (message) => (
+    <Dialog title="Not loaded" onClose={() => opened.set(undefined)}>
+      {message}
+    </Dialog>
+  ),
+);
 
 const SCREENS: [first: string, text: string, icon: IconName, help: string][] = [
   ["", "Home", "home", "manual/office"],
@@ -117,13 +131,18 @@ function StaleBanner() {
 /** Catches errors, so that a failure in one screen leaves the others usable. */
 function Guarded({ route }: { route: string[] }) {
   const [thrown] = useErrorBoundary(console.error) as [unknown, unknown];
-  if (thrown === undefined) return <Screen route={route} />;
+  if (thrown === undefined) return route.length === 0 ? <Home /> : <OtherScreen route={route} />;
   const message = `This screen ran into an error (${thrown instanceof Error ? thrown.message : "unknown cause"}). Reload the page, or use the ppn command instead.`;
   return (
     <Page title="Something went wrong">
       <ErrorNote error={{ code: "page", message }} />
     </Page>
   );
+}
+
+function OpenedStep() {
+  const opening = useCell(opened);
+  return opening ? <StepDialog key={opening} opening={opening} /> : null;
 }
 
 function Frame() {
@@ -136,6 +155,10 @@ function Frame() {
   const shown = useRef(screen);
 
   useEffect(watchPool, []);
+  // Fetch the rest as soon as the first screen is shown, so that it is there if the machine then fails or is upgraded.
+  useEffect(() => {
+    if (state === "live") for (const part of [OtherScreen, StepDialog]) part.prefetch();
+  }, [state]);
   useEffect(() => {
     if (shown.current === screen) return;
     shown.current = screen;
@@ -182,7 +205,7 @@ function Frame() {
           <Guarded key={screen} route={route} />
         </div>
         <HelpLinks entry={entryOf(route, pool)} />
-        <StepDialog />
+        <OpenedStep />
         <Toasts />
       </main>
     </div>

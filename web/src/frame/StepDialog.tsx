@@ -1,6 +1,5 @@
 // Shows the dialog for a suggested step when its button is pressed.
 import { useState } from "preact/hooks";
-import { useCell } from "../lib/cell.ts";
 import type { Opening } from "../lib/steps.ts";
 import { AddressDialog } from "../screens/machines/AddressDialog.tsx";
 import { DrainDialog } from "../screens/machines/DrainDialog.tsx";
@@ -42,7 +41,7 @@ const OF_MACHINE = {
   vlans: VlansDialog,
 };
 
-function Opened({ opening }: { opening: Opening }) {
+export function StepDialog({ opening }: { opening: Opening }) {
   const { dialog, subject, problem } = opening;
   // Use the pool's state from when the dialog opened, so that what the user confirms cannot change in the meantime.
   const [then] = useState(pool.value);
@@ -84,9 +83,4 @@ function Opened({ opening }: { opening: Opening }) {
   }
   const OfMachine = OF_MACHINE[dialog];
   return <OfMachine node={subject} onClose={onClose} />;
-}
-
-export function StepDialog() {
-  const opening = useCell(opened);
-  return opening ? <Opened key={opening} opening={opening} /> : null;
 }

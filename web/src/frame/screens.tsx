@@ -1,9 +1,8 @@
-// Selects the screen for the first part of a route, and passes it the remaining parts.
+// Selects the screen other than Home for the first part of a route, and passes it the remaining parts.
 import { href } from "../lib/route.ts";
 import { Activity } from "../screens/activity/Activity.tsx";
 import { SharedFolders } from "../screens/app/SharedFolders.tsx";
 import { Backups } from "../screens/backups/Backups.tsx";
-import { Home } from "../screens/home/Home.tsx";
 import { Machines } from "../screens/machines/Machines.tsx";
 import { ChangeApp } from "../screens/new/NewApp.tsx";
 import { NewVm } from "../screens/new/NewVm.tsx";
@@ -14,10 +13,8 @@ import { VmScreen } from "../screens/vm/VmScreen.tsx";
 import { VmList } from "../screens/vms/VmList.tsx";
 import { Empty, LinkButton, Page } from "../ui/index.ts";
 
-export function Screen({ route: [first, ...route] }: { route: string[] }) {
+export function OtherScreen({ route: [first, ...route] }: { route: string[] }) {
   switch (first) {
-    case undefined:
-      return <Home />;
     case "folders":
       return <SharedFolders route={route} />;
     case "people":

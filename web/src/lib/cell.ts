@@ -27,7 +27,7 @@ export class Cell<T> {
 }
 
 export function useCell<T>(cell: Cell<T>): T {
-  const [, setSeen] = useState(cell.value);
+  const [, setSeen] = useState(() => cell.value);
   useLayoutEffect(() => {
     const update = () => setSeen(() => cell.value);
     update();

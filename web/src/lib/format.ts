@@ -15,6 +15,8 @@ export function bytes(count: number): string {
 
 export const rate = (bytesPerSecond: number): string => `${bytes(bytesPerSecond)}/s`;
 export const percent = (value: number): string => `${Math.round(value)}%`;
+/** "0.25 ms", "4.5 ms", "120 ms" */
+export const milliseconds = (ms: number): string => `${ms < 10 ? Number(ms.toPrecision(2)) : Math.round(ms)} ms`;
 
 const numbers = new Intl.NumberFormat("en");
 

@@ -59,8 +59,7 @@ export function machineState(machine: Machine): Shown {
 }
 
 export const isDown = (machine: Machine): boolean => machine.state === "dead" || machine.state === "left";
-/** Guests are x86-64. An older daemon does not report `runs_vms`, so it is derived from the architecture. */
-export const runsVms = ({ runs_vms: runs, arch }: Machine): boolean => runs ?? (!arch || arch === "x86_64");
+export const runsVms = (machine: Machine): boolean => machine.runs_vms !== false;
 export const hasKvm = (machine: Machine): boolean => runsVms(machine) && (machine.kvm === "fast" || machine.kvm === "boots");
 export const isRented = (machine: Machine): boolean => machine.rights?.split(",").includes("rented") === true;
 /** Whether the VM has a replica that can be started. */

@@ -1,4 +1,4 @@
-// Maps each step that the daemon suggests (src/base/steps.def) to a control in the web UI. Pure.
+// Maps each step that the daemon suggests (src/lib/base/steps.def) to a control in the web UI. Pure.
 import type { Problem, Step } from "../api/schema.ts";
 import { findVm, type Pool } from "../store/pool.ts";
 import type { May } from "../store/session.ts";
@@ -327,7 +327,7 @@ export function controlFor(step: Step, { pool, may }: Reader, problem?: Problem)
   if (!row) return inWords(step, pool);
   if ("field" in row) return { kind: "words", text: row.field };
   // Here the step upgrades an existing member, but its button would add a new machine.
-  if (problem?.code === "version-skew" && step.action === "enroll") return asCommand(step);
+  if (["version-skew", "version-too-old"].includes(problem?.code ?? "") && step.action === "enroll") return asCommand(step);
   if ("route" in row) {
     const vm = findVm(pool, step.arguments.vm ?? "");
     const tab = row.section && step.arguments.vm ? [row.section] : [];

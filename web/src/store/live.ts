@@ -1,5 +1,5 @@
 // Keeps the pool's state up to date from /v1/events, and reconnects automatically.
-import { ask, readLines, send, toError } from "../api/client.ts";
+import { ask, readLines, toError } from "../api/client.ts";
 import type { PoolEvent } from "../api/schema.ts";
 import { Cell, useCell } from "../lib/cell.ts";
 import { applyEvents, EMPTY_POOL, type Pool } from "./pool.ts";
@@ -17,8 +17,6 @@ export interface Link {
 const RETRY_MS = [250, 1000, 2000, 4000];
 /** Three of the daemon's heartbeat intervals. */
 const SILENCE_MS = 15_000;
-const BAD_REQUEST = 400;
-const FORBIDDEN = 403;
 
 export const pool = new Cell<Pool>(EMPTY_POOL);
 export const link = new Cell<Link>({ state: "connecting", heardUnixMs: 0, generation: 0, problem: "" });
@@ -31,14 +29,6 @@ let heardUnixMs = 0;
 
 /** The current time by the node's clock, which is the clock that the API's times refer to. */
 export const now = (): number => Date.now() + skewMs;
-
-/** An open tab may reach an older machine after a failover. That one refuses `brief`, and must not cause a prompt for the passkey. */
-function subscribe(signal: AbortSignal): Promise<Response> {
-  return ask("GET", "/v1/events?all=1&brief=1", undefined, signal).catch((thrown: unknown) => {
-    if (![BAD_REQUEST, FORBIDDEN].includes(toError(thrown).status)) throw thrown;
-    return send("GET", "/v1/events?all=1", undefined, signal);
-  });
-}
 
 /** Runs one connection until it closes, times out or is aborted. */
 async function listen(connection: AbortController): Promise<void> {
@@ -64,7 +54,7 @@ async function listen(connection: AbortController): Promise<void> {
     first = null;
   };
   try {
-    await readLines(await subscribe(connection.signal), onEvents);
+    await readLines(await ask("GET", "/v1/events?all=1&brief=1", undefined, connection.signal), onEvents);
   } finally {
     clearTimeout(watchdog);
   }

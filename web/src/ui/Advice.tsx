@@ -2,8 +2,6 @@
 import type { Advice, Problem } from "../api/schema.ts";
 import { Cell } from "../lib/cell.ts";
 import { messageOf } from "../lib/message.ts";
-import { stepsOf } from "../lib/older.ts";
-import { parseRoute } from "../lib/route.ts";
 import { controlFor, isButton, type Opening, type Reader, type StepControl } from "../lib/steps.ts";
 import { usePool } from "../store/live.ts";
 import { useMay } from "../store/session.ts";
@@ -59,8 +57,7 @@ export function Controls({ controls }: { controls: StepControl[] }) {
 
 export function useMessage(text: string, advice: Advice | undefined, problem?: Problem) {
   const reader = useReader();
-  const [screen, name] = parseRoute(location.hash);
-  const steps = stepsOf(advice, text, reader.pool, screen === "vms" ? name : undefined);
+  const steps = advice?.next ? [advice.next, ...(advice.other ? [advice.other] : [])] : [];
   return messageOf(text, steps, (step) => controlFor(step, reader, problem));
 }
 

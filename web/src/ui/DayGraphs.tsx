@@ -1,6 +1,6 @@
 import { useMemo, useState } from "preact/hooks";
-import type { Day, MachineFigures } from "../api/schema.ts";
-import { bytes, percent, rate } from "../lib/format.ts";
+import type { Day, Latest } from "../api/schema.ts";
+import { bytes, milliseconds, percent, rate } from "../lib/format.ts";
 import { useGet, useTick } from "../store/hooks.ts";
 import { Button } from "./Button.tsx";
 import { Card, Loading } from "./Layout.tsx";
@@ -18,7 +18,7 @@ function graphs(day: Day): GraphProps[] {
     .map((values) => values.findIndex((value) => value !== null))
     .filter((index) => index >= 0);
   const first = Math.max(0, Math.min(...begins, day.time.length - MINUTES_MIN));
-  const of = (...columns: [label: string, column: keyof MachineFigures][]) => ({
+  const of = (...columns: [label: string, column: keyof Latest][]) => ({
     times: day.time.slice(first),
     series: columns
       .map(([label, column]) => ({ label, values: day.columns[column]?.slice(first) ?? [] }))
@@ -29,6 +29,8 @@ function graphs(day: Day): GraphProps[] {
     { title: "Memory", format: bytes, binary: true, max: day.memory_total_bytes, ...of(["Memory", "memory_used_bytes"]) },
     { title: "Disk", format: rate, binary: true, ...of(["Write", "disk_write_bytes_per_s"], ["Read", "disk_read_bytes_per_s"]) },
     { title: "Network", format: rate, binary: true, ...of(["In", "network_receive_bytes_per_s"], ["Out", "network_transmit_bytes_per_s"]) },
+    { title: "CPU wait", format: percent, max: 100, ...of(["CPU wait", "cpu_wait_percent"]) },
+    { title: "Disk wait", format: milliseconds, ...of(["Disk wait", "disk_wait_ms"]) },
     { title: "Temperature", format: (value: number) => `${Math.round(value)} °C`, max: 100, ...of(["Temperature", "temperature_celsius"]) },
     { title: "Battery", format: percent, max: 100, ...of(["Battery", "battery_percent"]) },
   ].filter(({ series }) => series.length > 0);

@@ -53,10 +53,10 @@ vms:
 
 
 # No other setting takes a number.
-NUMERIC_SETTINGS = {"cpus", "replica-every", "copy-every", "memory", "disk", "data-disk", "data-disks"}
+NUMERIC_SETTINGS = {"cpus", "replica-every", "memory", "disk", "data-disk", "data-disks"}
 # For these settings, ppn would read "true" as a name. For all others, it either accepts a single boolean or explains
 # the error.
-NAMING_SETTINGS = {"image", "iso", "iso2", "group", "node", "replica-on", "copy-on", "user", "tag", "tags",
+NAMING_SETTINGS = {"image", "iso", "iso2", "group", "node", "replica-on", "user", "tag", "tags",
                    "user-data", "ssh-key", "ssh-keys"}
 
 

@@ -2,7 +2,7 @@
 """Reads NTFS through libntfs-3g. Every failure is an OSError.
 
 A mount shows OneDrive's folders, and files that Windows has compressed with WOF, as dead links. The plugin that solves
-this for backups (src/files/ntfs) is built for the host, and a recipe contains no binaries.
+this for backups (src/services/files/ntfs) is built for the host, and a recipe contains no binaries.
 """
 
 import contextlib

@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/step.h"
-#include "base/text.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
+#include "lib/base/text.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/macs.h"
 #include "node/vms/spawn/spawn.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 #define MAC_PREFIX "ppn-mac-"
 
@@ -272,13 +272,10 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
     count_answer(question->claim);
 }
 
-/* A silent member, or one that runs 0.2.0, counts as agreeing, because a pool must work while a
- * laptop is away. */
-static void on_no_answer(void *context, enum ppn_error reason, const char *text)
+/* A silent member counts as agreeing, because a pool must work while a laptop is away. */
+static void on_no_answer(void *context, enum ppn_error, const char *)
 {
     const struct question *question = context;
-    (void)reason;
-    (void)text;
     count_answer(question->claim);
 }
 
@@ -359,4 +356,10 @@ void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *
         open_claim(claim->of_mac, claims, spec, of_mac);
     }
     count_answer(both ? claim->of_mac : claim);
+}
+
+enum ppn_error node_name_taken(const char *name, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_EXISTS,
+                    "another VM is named %s, or is about to be; choose another name", name);
 }

@@ -9,10 +9,10 @@
  *
  * A chosen MAC address is claimed in the same way, under a name that is derived from it. */
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/name.h"
-#include "base/time.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
+#include "lib/base/name.h"
+#include "lib/base/time.h"
 
 struct node_directory;
 struct node_link;
@@ -85,3 +85,5 @@ void node_name_keep(struct node_name_claims *claims, const struct ppn_vm_info *v
 /* Answers the NAME_CLAIM of a member. */
 void node_name_claims_frame(struct node_name_claims *claims, struct node_link *link,
                             const struct wire_peer_frame *frame);
+
+enum ppn_error node_name_taken(const char *name, struct ppn_failure *failure);

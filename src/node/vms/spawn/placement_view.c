@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "encryption/keys/keys.h"
+#include "node/keys/keys.h"
 #include "node/peers/peers.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"

@@ -3,18 +3,18 @@
 
 #include <stdio.h>
 
-#include "base/disk.h"
-#include "base/disk_layout.h"
-#include "base/rights.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
+#include "lib/model/disk.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/rights.h"
+#include "lib/base/step.h"
+#include "lib/model/vm_fields.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn_planned.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
-#include "vm/host/vm_snapshot.h"
+#include "vm/host/operations/vm_snapshot.h"
 
 static void add(struct fleet_reserve *sum, const struct fleet_reserve *more)
 {

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/vm.h"
-#include "fleet/fleet.h"
+#include "lib/model/vm.h"
+#include "pool/fleet/fleet.h"
 
 struct node_directory;
 struct node_pool;

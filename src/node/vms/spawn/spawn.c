@@ -4,17 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/log.h"
+#include "lib/base/assert.h"
+#include "lib/base/log.h"
 #include "node/images/image_shares.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/spawn/spawn_encrypted.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
-#include "wire/fleet.h"
-#include "wire/vm.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
+#include "pool/wire/fleet.h"
+#include "pool/wire/vm.h"
 
 struct node_spawn {
     struct node_pool *pool;

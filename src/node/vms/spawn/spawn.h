@@ -5,8 +5,8 @@
  * carries its messages. spawn_origin.h does the work on the node where a person asked, and
  * spawn_target.h on the node that is to run the VM. Both answer with events. */
 
-#include "base/error.h"
-#include "fleet/fleet.h"
+#include "lib/base/error.h"
+#include "pool/fleet/fleet.h"
 
 struct image_shares;
 struct node_peers;

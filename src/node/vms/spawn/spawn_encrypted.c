@@ -4,9 +4,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/rights.h"
-#include "base/step.h"
+#include "lib/base/assert.h"
+#include "lib/base/step.h"
+#include "lib/model/rights.h"
 
 /* Replaces the password hash in a spec whose secrets were removed. No request can contain it. */
 static const char lost_mark[] = "!";

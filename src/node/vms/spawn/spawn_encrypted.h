@@ -5,12 +5,10 @@
  * stored: they stay in memory until the VM's seed disk is encrypted. If ppn-node restarts before
  * that, the request fails, so that no VM is created without them. Pure. */
 
-#include <stdbool.h>
-
 #include "api/api_args.h"
-#include "base/slice.h"
-#include "base/vm.h"
-#include "wire/vm.h"
+#include "lib/base/slice.h"
+#include "lib/model/vm.h"
+#include "pool/wire/vm.h"
 
 #define NODE_SECRETS_LOST                                                                          \
     PPN_ADVISED(PPN_ERROR_CANCELLED, PPN_NEXT(RUN),                                                \

@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 
+#include "lib/os/os_clock.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/spawn.h"
-#include "os/os_clock.h"
 
 /* A member without `operate` counts as running the VM only if a trusted signature confirms that. */
 static bool is_doubted(const struct node_pool *pool, struct node_directory *directory,

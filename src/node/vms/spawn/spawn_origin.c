@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "api/api_json.h"
-#include "base/disk.h"
-#include "base/log.h"
-#include "base/step.h"
+#include "lib/model/disk.h"
+#include "lib/base/log.h"
+#include "lib/base/step.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/pool/pool.h"
@@ -21,9 +21,9 @@
 #include "node/vms/spawn/spawn_members.h"
 #include "node/vms/spawn/spawn_planned.h"
 #include "node/vms/spawn/spawn_report.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
-#include "wire/vm.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
+#include "pool/wire/vm.h"
 
 enum { READY_POLL_MS = 250, SHOWN_WAIT_MS = 3000 };
 
@@ -103,7 +103,7 @@ static struct ranking rank(const struct node_spawn_origin *origin, const struct 
                                           .demand = &spec->config.demand,
                                           .asker_rights = node_rights(origin->pool)}};
     ranking.request.suggests_thin = true;
-    placement_features(spec, &ranking.request);
+    ranking.request.features_preferred = PPN_FEATURES_ALL;
     ranking.nodes = node_placement_view(origin->pool, origin->peers, origin->keys, &ranking.count);
     if (ranking.nodes == NULL)
         return ranking;
@@ -475,8 +475,7 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     if (run->spec.config.demand.thin && run->spec.config.demand.disk_bytes == 0)
         run->spec.config.demand.disk_bytes = PPN_DISK_DEFAULT_BYTES;
     run->spec.config.demand.disk_default = run->spec.config.demand.disk_bytes == 0;
-    if (node_members_have(origin->pool, PPN_FEATURE_WINDOWS_DEVICES))
-        ppn_vm_default_windows_devices(&run->spec.config.demand, asked->given);
+    ppn_vm_default_windows_devices(&run->spec.config.demand, asked->given);
     run->named = asked->spec.config.name[0] != '\0';
     run->fresh = asked->fresh;
     run->wait_ready = asked->wait_ready;

@@ -7,8 +7,8 @@
 #include <jansson.h>
 
 #include "api/api_request.h"
-#include "base/error.h"
-#include "fleet/fleet.h"
+#include "lib/base/error.h"
+#include "pool/fleet/fleet.h"
 #include "node/vms/spawn/spawn_encrypted.h"
 
 struct node_directory;

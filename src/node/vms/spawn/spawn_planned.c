@@ -2,8 +2,8 @@
 #include "node/vms/spawn/spawn_planned.h"
 
 #include "api/api_fields.h"
-#include "base/number.h"
-#include "fleet/fleet.h"
+#include "lib/base/number.h"
+#include "pool/fleet/fleet.h"
 
 /* Far beyond any machine, and small enough that no sum overflows. */
 #define AMOUNT_MAX (INT64_C(1) << 60)

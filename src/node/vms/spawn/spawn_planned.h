@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-#include "base/facts.h"
+#include "lib/model/facts.h"
 
 struct api_fields;
 struct fleet_reserve;

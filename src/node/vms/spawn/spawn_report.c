@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/step.h"
+#include "lib/base/step.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
 

@@ -4,7 +4,7 @@
 /* The progress messages that a client gets while it waits for a new VM. */
 
 #include "api/api_request.h"
-#include "fleet/fleet.h"
+#include "pool/fleet/fleet.h"
 
 struct node_pool;
 struct node_vm;

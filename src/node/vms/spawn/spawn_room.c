@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: ISC
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "base/qcow2_cache.h"
+#include "lib/base/number.h"
+#include "lib/model/disk_layout.h"
+#include "lib/model/qcow2_cache.h"
 #include "node/vms/spawn/spawn_room_internal.h"
 
-#include <stdio.h>
-
-#include "base/disk.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
-#include "encryption/keys/keys.h"
-#include "host/facts.h"
+#include "lib/base/step.h"
+#include "lib/host/facts.h"
+#include "lib/model/disk.h"
+#include "lib/model/vm_fields.h"
+#include "node/keys/keys.h"
 #include "node/pool/labels.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/vms/spawn/spawn.h"
 #include "vm/core/vm.h"
-#include "vm/host/vm_balloons.h"
-#include "vm/host/vm_keys.h"
-#include "vm/host/vm_priority.h"
-#include "vm/host/vm_thin.h"
+#include "vm/host/running/vm_balloons.h"
+#include "vm/host/space/vm_thin.h"
+#include "vm/host/state/vm_keys.h"
+#include "vm/host/state/vm_priority.h"
 
 struct fleet_reserve node_spawn_target_reserved(const struct node_spawn_target *target)
 {

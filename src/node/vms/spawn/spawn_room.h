@@ -3,8 +3,8 @@
 
 /* Accounts for the resources of VMs and open requests on this node, and checks whether more fit. */
 
-#include "fleet/fleet.h"
 #include "node/vms/spawn/spawn_planned.h"
+#include "pool/fleet/fleet.h"
 #include "vm/host/vm_host.h"
 
 struct node_pool;

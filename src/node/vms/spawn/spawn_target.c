@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/disk_layout.h"
-#include "base/number.h"
-#include "base/step.h"
-#include "base/vm_fields.h"
+#include "lib/model/disk.h"
+#include "lib/model/disk_layout.h"
+#include "lib/base/number.h"
+#include "lib/base/step.h"
+#include "lib/model/vm_fields.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/pool/pool.h"
@@ -19,11 +19,11 @@
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_encrypted.h"
 #include "node/vms/spawn/spawn_room_internal.h"
-#include "os/os_clock.h"
+#include "lib/os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_preparation.h"
-#include "wire/vm.h"
+#include "pool/wire/vm.h"
 
 /* An action of the core that is in progress. */
 enum work_kind { WORK_IMAGE, WORK_DISK, WORK_LAUNCH, WORK_RELEASE };
@@ -168,7 +168,7 @@ static uint64_t reserved_disk(const struct work *work)
     return 0;
 }
 
-/* An origin of 0.2.0 names no firmware. Then the image's mark decides, once the image is here. */
+/* A request that 0.2.0 stored names no firmware. The image's mark decides, once the image is here. */
 static void default_firmware(struct node_spawn_target *target, struct ppn_demand *demand)
 {
     if (demand->has_firmware)
@@ -270,7 +270,7 @@ static void default_cpu(const struct node_pool *pool, bool emulated, struct ppn_
 {
     struct vm_cpu_pool cpus = node_pool_cpu(pool);
 
-    demand->cpu_profile = vm_cpu_default_profile(&cpus, demand);
+    demand->cpu_profile = vm_cpu_default_profile(demand);
     if (demand->cpu_type == PPN_CPU_DEFAULT && !emulated)
         demand->cpu_type = vm_cpu_default_type(&cpus, pool->profile.cpu_type);
 }

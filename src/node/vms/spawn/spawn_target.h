@@ -4,8 +4,8 @@
 /* The target's side of a request for a VM. For the fleet core, it checks that the VM fits, fetches
  * the image, makes the disk and starts the VM. */
 
-#include "base/error.h"
-#include "fleet/fleet.h"
+#include "lib/base/error.h"
+#include "pool/fleet/fleet.h"
 #include "vm/host/vm_host.h"
 
 struct node_images;

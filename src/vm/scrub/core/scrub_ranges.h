@@ -3,8 +3,6 @@
 
 /* The damaged parts of a disk, as sorted ranges of blocks that do not overlap. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 enum { SCRUB_BLOCK_BITS = 16, SCRUB_BLOCK_BYTES = 1 << SCRUB_BLOCK_BITS, SCRUB_RANGES_MAX = 512 };

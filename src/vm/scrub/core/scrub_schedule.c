@@ -23,11 +23,7 @@ bool scrub_is_overdue(int64_t started_unix_ms, const struct scrub_times *times)
            times->now_unix_ms - started_unix_ms >= SCRUB_OVERDUE_DAYS * DAY_MS;
 }
 
-int64_t scrub_rest_ms(int64_t slice_ms, uint64_t guest_bytes)
+bool scrub_guests_are_busy(int64_t slice_ms, uint64_t guest_bytes)
 {
-    int64_t rest_ms = slice_ms * SCRUB_REST_FACTOR, most_ms = SCRUB_REST_MAX_S * SECOND_MS;
-
-    if (guest_bytes <= (uint64_t)(slice_ms * SCRUB_BUSY_BYTES_PER_S / SECOND_MS))
-        return 0;
-    return rest_ms < most_ms ? rest_ms : most_ms;
+    return guest_bytes > (uint64_t)(slice_ms * SCRUB_BUSY_BYTES_PER_S / SECOND_MS);
 }

@@ -3,7 +3,6 @@
 
 /* Decides when a scrub is due, and how fast it may read. Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -28,5 +27,5 @@ struct scrub_times {
 bool scrub_is_due(const struct scrub_times *times);
 bool scrub_is_overdue(int64_t started_unix_ms, const struct scrub_times *times);
 
-/* How long to rest after a slice, during which the machine's guests moved `guest_bytes`. */
-int64_t scrub_rest_ms(int64_t slice_ms, uint64_t guest_bytes);
+/* Whether to rest after a slice, during which the machine's guests moved `guest_bytes`. */
+bool scrub_guests_are_busy(int64_t slice_ms, uint64_t guest_bytes);

@@ -9,10 +9,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_file.h"
-#include "os/os_sparse.h"
-#include "unpack/confine.h"
+#include "lib/base/number.h"
+#include "lib/os/os_file.h"
+#include "lib/os/os_sparse.h"
+#include "lib/unpack/confine.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/job/vm_helper_child.h"
 #include "vm/scrub/core/scrub_case.h"
@@ -220,10 +220,9 @@ static enum ppn_error prepare(struct scrub_helper *helper)
     return PPN_OK;
 }
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
     static struct scrub_helper helper;
-    (void)argv;
 
     vm_helper_begin(argc, &helper.order, sizeof(helper.order), SCRUB_PROTOCOL);
     helper.answer.failed = prepare(&helper) || run(&helper);

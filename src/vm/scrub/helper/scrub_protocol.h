@@ -4,7 +4,7 @@
 /* How the daemon talks to the confined program ppn-scrub (vm/job/vm_helper.h). Lists and data are in
  * memory that both share. It holds only integers, and the daemon checks every count in it. */
 
-#include "base/time.h"
+#include "lib/base/time.h"
 #include "vm/scrub/table/scrub_table.h"
 
 enum {

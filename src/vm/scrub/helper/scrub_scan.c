@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
 #include "vm/scrub/helper/scrub_helper.h"
 
 struct scan {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/number.h"
+#include "lib/base/number.h"
 #include "vm/scrub/table/scrub_table.h"
 
 #define QUERY_MAX (UINT64_C(4095) << 20) /* a length in NBD has 32 bits */

@@ -3,7 +3,6 @@
 
 /* Reads a dirty bitmap from an NBD export, which is the only way to see its bits. It blocks. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The names of the exported copies of the source table's bitmap, and of the replica's. */

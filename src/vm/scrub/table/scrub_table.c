@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/hash.h"
-#include "os/os_sparse.h"
+#include "lib/base/hash.h"
+#include "lib/os/os_sparse.h"
 
 #define MAGIC "ppn-srcs"
 

@@ -10,9 +10,8 @@
  * Only one program writes at a time. Others may read meanwhile, and use `serial` to ignore entries
  * that are newer than the data that they see. */
 
-#include "base/error.h"
-#include "base/id.h"
-#include "base/slice.h"
+#include "lib/base/error.h"
+#include "lib/base/id.h"
 #include "vm/scrub/core/scrub_rules.h"
 
 /* for all files in a VM's folder that derive from its data */

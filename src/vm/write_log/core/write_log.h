@@ -3,7 +3,7 @@
 
 /* A write log has every write to a VM's disk since the point of its replica. This header defines
  * the messages between the daemon and the log sender (ppn-log-send), which this folder simply calls
- * the sender. The target is the replica's machine. replica/core/replica_sync.h has the full
+ * the sender. The target is the replica's machine. vm/replica/core/replica_sync.h has the full
  * protocol.
  *
  *   guest -> [inner qcow2 -> LUKS ->] blklogwrites -> disk.qcow2
@@ -13,7 +13,6 @@
  * always lies between two records. The sender outlives the daemon, also across an upgrade, so the
  * two structs below only ever grow at their ends. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -5,7 +5,7 @@
  * (docs/internals/sync.md). The tunnel protects them, so only the target's file has checksums.
  * Pure. */
 
-#include "base/slice.h"
+#include "lib/base/slice.h"
 #include "vm/write_log/core/write_log.h"
 
 enum {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/hash.h"
+#include "lib/base/hash.h"
 
 /* This half of a point lets a scan recognize that the log was replayed up to `end`. It cannot
  * depend on the old point, because the replay overwrites that. */

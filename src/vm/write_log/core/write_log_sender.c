@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 static int64_t earlier(int64_t a, int64_t b)
 {

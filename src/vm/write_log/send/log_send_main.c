@@ -9,10 +9,10 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#include "base/assert.h"
-#include "os/os_clock.h"
-#include "os/os_file.h"
-#include "unpack/confine.h"
+#include "lib/base/assert.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_file.h"
+#include "lib/unpack/confine.h"
 #include "vm/write_log/core/write_log_record.h"
 #include "vm/write_log/core/write_log_sender.h"
 #include "vm/write_log/send/log_send.h"

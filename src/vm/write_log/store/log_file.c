@@ -7,10 +7,10 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/disk.h"
-#include "base/number.h"
-#include "os/os_sparse.h"
+#include "lib/base/assert.h"
+#include "lib/base/number.h"
+#include "lib/model/disk.h"
+#include "lib/os/os_sparse.h"
 
 #define MAGIC UINT64_C(0x70706e2d776c6f67) /* "ppn-wlog" */
 

@@ -12,8 +12,8 @@
  *
  * The functions block, and return 0 or an errno. */
 
-#include "base/hash.h"
-#include "os/os_space.h"
+#include "lib/base/hash.h"
+#include "lib/os/os_space.h"
 #include "vm/write_log/core/write_log_record.h"
 
 enum {

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
 #include "vm/write_log/core/write_log_record.h"
 #include "vm/write_log/store/log_store.h"
 

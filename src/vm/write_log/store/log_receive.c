@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
-#include "os/os_random.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
+#include "lib/os/os_random.h"
 #include "vm/write_log/store/log_file.h"
 #include "vm/write_log/store/log_store.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/number.h"
+#include "lib/base/number.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/stream/vm_stream_file.h"
 #include "vm/write_log/core/write_log_scan.h"
@@ -36,18 +36,16 @@ struct replay {
 };
 
 static void scan_record(void *context, const struct write_log_record *record, const uint8_t *data,
-                        uint64_t file_offset)
+                        [[maybe_unused]] uint64_t file_offset)
 {
-    (void)file_offset;
     write_log_scan_add(context, record, data);
 }
 
-static void list_record(void *context, const struct write_log_record *record, const uint8_t *data,
+static void list_record(void *context, const struct write_log_record *record, const uint8_t *,
                         uint64_t file_offset)
 {
     struct replay *replay = context;
     uint64_t end = write_log_record_end(record);
-    (void)data;
     if (record->position > replay->position || end <= replay->position || end > replay->scan.end ||
         replay->count == LOG_FILE_RECORDS_MAX)
         return;

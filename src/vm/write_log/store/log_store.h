@@ -3,9 +3,9 @@
 
 /* The jobs of the confined program ppn-log-store, and how the daemon asks for them (vm_helper.h). */
 
-#include "base/slice.h"
-#include "base/time.h"
-#include "os/os_space.h"
+#include "lib/base/slice.h"
+#include "lib/base/time.h"
+#include "lib/os/os_space.h"
 #include "vm/write_log/core/write_log.h"
 
 enum { LOG_STORE_PROTOCOL = 2, LOG_STORE_LAYERS_MAX = 2 };

@@ -7,9 +7,9 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#include "base/number.h"
-#include "os/os_clock.h"
-#include "unpack/confine.h"
+#include "lib/base/number.h"
+#include "lib/os/os_clock.h"
+#include "lib/unpack/confine.h"
 #include "vm/job/vm_helper_child.h"
 #include "vm/write_log/store/log_store.h"
 
@@ -79,11 +79,10 @@ static int run(const struct log_store_request *request, struct log_store_answer 
                     : log_store_read(request, answer);
 }
 
-int main(int argc, char **argv)
+int main(int argc, char **)
 {
     struct log_store_request request;
     struct log_store_answer answer = {0};
-    (void)argv;
     vm_helper_begin(argc, &request, sizeof(request), LOG_STORE_PROTOCOL);
     (void)prctl(PR_SET_DUMPABLE, 0); /* other programs of the user nobody must not read the log */
     unpack_confine();

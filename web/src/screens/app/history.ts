@@ -9,8 +9,7 @@ import type { Entry } from "./status.ts";
 import type { App } from "./useApp.ts";
 
 interface VersionList {
-  /** A machine that runs 0.4.0 drops this list. */
-  entries?: Entry[];
+  entries: Entry[];
   /** Where the item is on the VM's disk. */
   path: string;
 }
@@ -45,14 +44,13 @@ export function useHistory(app: App, item: Item, cue?: unknown): History {
   const versions = useLoad(item.join("/"), (signal) => app.read<VersionList>("version-list", item, {}, signal), [cue]);
   const backups = useLoad(app.vm.id, (signal) => loadBackups(app.vm.id, signal));
   const { data } = versions;
-  const tooOld = data && !data.entries ? ["To see previous versions here, upgrade PPN on the machine that runs this app."] : [];
   return {
     // Only the app knows where the item is in a backup, so backups are offered once it has answered.
-    states: data ? [...versionStates(data.entries ?? [], Date.now()), ...(backups.data?.states ?? [])] : [],
+    states: data ? [...versionStates(data.entries, Date.now()), ...(backups.data?.states ?? [])] : [],
     folder: diskFolder(item, data?.path ?? ""),
     loading: [versions, backups].some((one) => !one.data && !one.error),
     error: versions.error ?? backups.error,
-    gaps: [...tooOld, ...(backups.data?.gaps ?? [])],
+    gaps: backups.data?.gaps ?? [],
     reload: () => [versions, backups].forEach((one) => one.reload()),
   };
 }

@@ -1,5 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
-import { ApiError, getWithoutPrompt, path, request, toError } from "../../api/client.ts";
+import { ApiError, getWithoutPrompt, path, request } from "../../api/client.ts";
 import type { Vm } from "../../api/schema.ts";
 import { useLoad, useTick } from "../../store/hooks.ts";
 import { type Item, itemFields, type ReadOptions, readUrl } from "./states.ts";
@@ -40,15 +40,11 @@ function loadStatus(url: string, prompt: boolean, signal: AbortSignal): Promise<
   });
 }
 
-/** A GET needs the passkey once in five minutes. A POST needs it every time, but has no length limit and works on an older machine. */
+/** A GET needs the passkey once in five minutes. A POST needs it every time, but has no length limit. */
 function readApp<T>(vm: string, action: string, item: Item, options: ReadOptions, signal: AbortSignal): Promise<T> {
   const url = readUrl(vm, action, item, options);
-  const post = () => request<T>("POST", path`/v1/vms/${vm}/app/${action}`, { fields: { ...itemFields(item), ...options } }, signal);
-  if (url === undefined) return post();
-  return request<T>("GET", url, undefined, signal).catch((thrown: unknown) => {
-    if (toError(thrown).code !== "unsupported") throw thrown;
-    return post();
-  });
+  if (url !== undefined) return request<T>("GET", url, undefined, signal);
+  return request<T>("POST", path`/v1/vms/${vm}/app/${action}`, { fields: { ...itemFields(item), ...options } }, signal);
 }
 
 /**

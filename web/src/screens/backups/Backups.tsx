@@ -1,6 +1,6 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Answer, BackupDestination } from "../../api/schema.ts";
-import { problemsOf } from "../../lib/older.ts";
+import { problemsOf } from "../../lib/problems.ts";
 import { href } from "../../lib/route.ts";
 import { useGet, useTick } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";

@@ -74,7 +74,7 @@ export function OpenEarlierState({ known, first, onChange, onClose }: OpenProps)
       <TextField
         label="Backup password"
         type="password"
-        hint="Only needed for another pool’s backups. To use the recovery phrase instead, first enter it on the machine itself: press p and then u on its screen, or run sudo ppn unlock --paper."
+        hint="Only needed for another pool’s backups. To use the recovery phrase instead, first enter it on the machine itself: press p and then u on its screen, or run sudo ppn unlock --recovery-phrase."
         {...bind("password")}
       />
     </FormDialog>

@@ -208,7 +208,6 @@ interface CardProps {
   onChange: () => void;
 }
 
-/** The card is hidden on an older node, which does not report verification results. */
 export function Maintenance({ destinations, titleOf, onChange }: CardProps) {
   if (!destinations.some(({ verification }) => verification)) return null;
 

@@ -52,7 +52,7 @@ export function RecoverySheet({ destination, onClose }: { destination: BackupDes
           </p>
           <p>
             Encrypted VMs and keys also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup
-            asks. Before you restore, run sudo ppn unlock --paper and enter the original recovery phrase.
+            asks. Before you restore, run sudo ppn unlock --recovery-phrase and enter the original recovery phrase.
           </p>
           <p>With PPN OS, press r on a newly installed machine’s screen, and enter the addresses and destination shown above.</p>
           <p class="muted">

@@ -203,9 +203,6 @@ export function ScheduleCard({ titleOf, ...props }: Props & { titleOf: (location
         />
       )}
       {schedule && <Waiting schedule={schedule} onChange={onChange} />}
-      {schedule?.runner_outdated && (
-        <Note tone="warn">{schedule.runner} runs PPN 0.3, which deletes backups before they are 48 hours old. Upgrade it.</Note>
-      )}
       {schedule?.obstacles?.map(({ place: location, note, note_advice }) => (
         <Note key={location} tone="warn">
           <Prose text={`${titleOf(location)} gets no backups: ${note}`} advice={note_advice} />

@@ -1,6 +1,6 @@
 // The risks on Home: the daemon's problems, and whatever else its what-if result knows. Pure.
 import type { Problem, WhatIf } from "../../api/schema.ts";
-import { problemsOf, type Shown } from "../../lib/older.ts";
+import { problemsOf, type Shown } from "../../lib/problems.ts";
 import { isDown } from "../../lib/states.ts";
 import type { Pool } from "../../store/pool.ts";
 import { members } from "./status.ts";

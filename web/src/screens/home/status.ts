@@ -2,7 +2,7 @@
 import type { Machine, Problem, Status, Vm } from "../../api/schema.ts";
 import { ago, count, list } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
-import { problemsOf } from "../../lib/older.ts";
+import { problemsOf } from "../../lib/problems.ts";
 import { isDown, type Tone, vmState } from "../../lib/states.ts";
 import type { Pool } from "../../store/pool.ts";
 import { isMassChange } from "../problems/rows.ts";
@@ -18,7 +18,7 @@ const OUTAGES = ["usb-missing", "no-path", "mtu-too-small", "relay-unreachable",
 /** A VM in one of these states is down although nobody stopped it. */
 const DOWN: Vm["state"][] = ["lost", "failed", "damaged", "paused", "waiting"];
 
-/** Omits the disposable VMs of a self-test, which have a mark in their ID (src/base/selftest_id.h). */
+/** Omits the disposable VMs of a self-test, which have a mark in their ID (src/lib/model/selftest_id.h). */
 export const ownersVms = ({ vms }: Pool): Vm[] => vms.filter(({ id }) => !id.includes("5e-9f7e-57ed"));
 export const members = ({ machines }: Pool): Machine[] => machines.filter(({ state }) => state !== "left");
 

@@ -1,7 +1,7 @@
 import { command, path, request } from "../../api/client.ts";
 import type { Answer, Finding } from "../../api/schema.ts";
 import { count } from "../../lib/format.ts";
-import { problemOfFinding } from "../../lib/older.ts";
+import { problemOfFinding } from "../../lib/problems.ts";
 import { useLoad } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
 import { Dialog, ErrorNote, Icon, Loading, Note } from "../../ui/index.ts";

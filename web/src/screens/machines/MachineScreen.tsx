@@ -216,7 +216,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const { id, name, cordoned } = machine;
   const up = !isDown(machine);
   // Waking the machine loses no data, so it is offered before a failover.
-  const wakes = !isReplaced(usePool(), name) && !up && !isRented(machine) && machine.features?.includes("wake");
+  const wakes = !isReplaced(usePool(), name) && !up && !isRented(machine);
   const cordon = async () => {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
     toast(cordoned ? `${name} is accepting new VMs again.` : `${name} no longer accepts new VMs. Its existing VMs keep running.`);
@@ -247,7 +247,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
         </Button>
       )}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
-      {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}
+      {up && <Button onClick={saveReport}>Hardware report</Button>}
       {may.own && up && <Button onClick={() => setOpen("journal")}>View log</Button>}
       {may.operate && up && (runsVms(machine) || cordoned) && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && (

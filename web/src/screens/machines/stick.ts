@@ -1,4 +1,4 @@
-// Validates and writes ppn.txt, the settings file of a PPN OS machine, which src/input/stick.c reads. Pure.
+// Validates and writes ppn.txt, the settings file of a PPN OS machine, which src/lib/input/stick.c reads. Pure.
 
 /** The keys are the same as in the file. An empty string means that the setting is omitted. */
 export type Settings = Record<"name" | "wifi" | "wifi-password" | "address" | "gateway" | "advertise" | "erase" | "erase-for-vms", string>;

@@ -104,7 +104,6 @@ export function explain({ code, message, next, other }: Failure): { error: Failu
   };
 }
 
-/** A machine with an older release returns only `changes`. */
 export interface DryRun {
   changes: string[];
   /** The paths of the files that would be removed from the guest. */

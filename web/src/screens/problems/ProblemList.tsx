@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Problem } from "../../api/schema.ts";
-import { problemsOf } from "../../lib/older.ts";
+import { problemsOf } from "../../lib/problems.ts";
 import { usePool } from "../../store/live.ts";
 import { Button, Card } from "../../ui/index.ts";
 import { ProblemRow } from "./ProblemRow.tsx";

@@ -1,5 +1,5 @@
 import { useId, useState } from "preact/hooks";
-import type { Shown } from "../../lib/older.ts";
+import type { Shown } from "../../lib/problems.ts";
 import { controlFor } from "../../lib/steps.ts";
 import { Prose, StepButton, useReader } from "../../ui/Advice.tsx";
 import { helpOf, TONES } from "./rows.ts";

@@ -1,7 +1,7 @@
 // Orders and groups the daemon's problems for a list. Pure.
 import type { Problem } from "../../api/schema.ts";
 import { displayName } from "../../lib/names.ts";
-import { problemsOf } from "../../lib/older.ts";
+import { problemsOf } from "../../lib/problems.ts";
 import { href } from "../../lib/route.ts";
 import type { Tone } from "../../lib/states.ts";
 import type { StepControl } from "../../lib/steps.ts";

@@ -3,7 +3,7 @@ import type { Problem, Step } from "../../api/schema.ts";
 import { capital, list, sentenceStart } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
 import { mentions } from "../../lib/message.ts";
-import type { Shown } from "../../lib/older.ts";
+import type { Shown } from "../../lib/problems.ts";
 import { controlFor, isButton, type Reader, type StepControl } from "../../lib/steps.ts";
 import type { Pool } from "../../store/pool.ts";
 import { subjectLink } from "./rows.ts";

@@ -1,6 +1,6 @@
 // What the problems say about machines that have been revoked or replaced. Pure.
 import type { Problem } from "../../api/schema.ts";
-import { problemsOf } from "../../lib/older.ts";
+import { problemsOf } from "../../lib/problems.ts";
 import type { Pool } from "../../store/pool.ts";
 
 /** These problems advise a failover for VMs that are in no list, because their machine was revoked, replaced or never seen. */

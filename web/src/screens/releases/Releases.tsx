@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Upgrade } from "../../api/schema.ts";
 import { useGet, useTick } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
-import { ErrorNote, Loading, Note } from "../../ui/index.ts";
+import { ErrorNote, Loading } from "../../ui/index.ts";
 import { Following } from "./Following.tsx";
 import { Offer } from "./Offer.tsx";
 import { UpgradeCard } from "./Upgrade.tsx";
@@ -42,9 +42,7 @@ export function Releases({ onlyNews }: { onlyNews?: boolean }) {
 }
 
 export function ReleaseSettings() {
-  const self = usePool().machines.find((machine) => machine.self);
   const { data, error, reload } = useUpgrade();
-  if (self && !self.features?.includes("feed")) return <Note>{self.name} must be upgraded before it can follow a release feed.</Note>;
   if (data === undefined) return error ? <ErrorNote error={error} /> : <Loading />;
   return (
     <>

@@ -91,14 +91,14 @@ export const detail = (entry: ListedFile) =>
           .filter(Boolean)
           .join(", ");
 
-/** `list` first tries with wait=false, so that it can show why it has to wait. An older node rejects that parameter as invalid. */
+/** `list` first tries with wait=false, so that it can show why it has to wait. */
 function useList({ route }: Props) {
   const [waiting, setWaiting] = useState("");
   const list = (asked: string, stop: AbortSignal) =>
     request<Listing>("GET", `${route}/files${asked}&wait=false`, undefined, stop).catch((thrown: unknown) => {
       const { code, message } = toError(thrown);
-      if (code !== "busy" && code !== "invalid") throw thrown;
-      if (code === "busy") setWaiting(`Waiting: ${message}.`);
+      if (code !== "busy") throw thrown;
+      setWaiting(`Waiting: ${message}.`);
       return request<Listing>("GET", `${route}/files${asked}`, undefined, stop).finally(() => setWaiting(""));
     });
   return { list, waiting };

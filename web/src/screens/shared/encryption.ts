@@ -11,7 +11,7 @@ export function opening({ opens, helped_by: helpers, behind, other_key: differs 
     return {
       tone: "bad",
       word: "Key mismatch",
-      text: "This machine’s key comes from a different recovery phrase. Keep both phrases, and enter the correct one on the machine that has the wrong key: press p, then u, on PPN OS, or run ppn unlock --paper",
+      text: "This machine’s key comes from a different recovery phrase. Keep both phrases, and enter the correct one on the machine that has the wrong key: press p, then u, on PPN OS, or run ppn unlock --recovery-phrase",
     };
   if (behind && (opens === "itself" || opens === "paper"))
     return {
@@ -19,7 +19,7 @@ export function opening({ opens, helped_by: helpers, behind, other_key: differs 
       word: "Not confirmed",
       text: "This machine has not confirmed the key for the new recovery phrase. It will receive the key once it is running on its usual network.",
     };
-  if (!runs && opens !== "away" && opens !== "old")
+  if (!runs && opens !== "away")
     return { tone: "quiet", word: "Not supported", text: "This machine does not run VMs, but it can act as a helper and store replicas." };
   switch (opens) {
     case "itself":
@@ -32,7 +32,7 @@ export function opening({ opens, helped_by: helpers, behind, other_key: differs 
       return {
         tone: "warn",
         word: "Needs recovery phrase",
-        text: "No helper is available for this machine. After each reboot, enter the recovery phrase. On PPN OS, press p, then u. On Debian, run: ppn unlock --paper",
+        text: "No helper is available for this machine. After each reboot, enter the recovery phrase. On PPN OS, press p, then u. On Debian, run: ppn unlock --recovery-phrase",
       };
     case "away":
       return { tone: "bad", word: "Away", text: "This machine has moved to a different network, so it does not receive keys." };
@@ -48,8 +48,6 @@ export function opening({ opens, helped_by: helpers, behind, other_key: differs 
         word: "Not supported",
         text: "Rented machines never receive keys, but they can act as helpers and store replicas.",
       };
-    default:
-      return { tone: "warn", word: "Not supported", text: "Upgrade this machine to run encrypted VMs on it." };
   }
 }
 

@@ -13,7 +13,7 @@ export const typedFirewall = (vm: Firewall): TypedFirewall => ({
   rules: (vm.outbound ?? []).join("\n"),
 });
 
-/** Empty if nothing was edited, because an older machine would reject these fields. The daemon validates the rules. */
+/** Empty if nothing was edited. The daemon validates the rules. */
 export function firewallChanges(before: Firewall, typed: TypedFirewall): Firewall {
   const outbound = typed.rules.split(/[\s,]+/).filter(Boolean);
   const same = typed.noInternet === (before.no_internet === true) && outbound.join() === (before.outbound ?? []).join();

@@ -23,7 +23,7 @@ export const typedLan = ({ lan, mac, vlan, vlan_tags }: Lan): TypedLan => ({
 
 export const vlanFields = (vlan: string): Lan => (vlan === ALL_VLANS ? { vlan: 0, vlan_tags: "pass" } : { vlan: Number(vlan) });
 
-/** Returns only the fields that differ from `before`, because an older machine would reject the request if it had the others. */
+/** Returns only the fields that differ from `before`. */
 export function lanChanges(before: Lan, typed: TypedLan): Lan {
   const old = typedLan(before);
   const mac = typed.mac.trim();

@@ -17,7 +17,7 @@ const text = (value: number | undefined, unit: number): string => (value ? Strin
 export const typedTuning = (tuning: Tuning): TypedTuning =>
   Object.fromEntries(KEYS.map((key) => [key, text(tuning[key], UNITS[key])])) as TypedTuning;
 
-/** Returns only the values that the user edited, because an older machine would reject the fields. */
+/** Returns only the values that the user edited. */
 export function tuningChanges(before: Tuning, typed: TypedTuning): Tuning {
   const shown = typedTuning(before);
   const edited = KEYS.filter((key) => Number(typed[key]) !== Number(shown[key]));

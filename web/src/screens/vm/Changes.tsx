@@ -25,7 +25,7 @@ import { growthText, isOn } from "./words.ts";
 
 export const change = (vm: Vm, fields: object) => request("POST", path`/v1/vms/${vm.id}/change`, fields);
 
-/** The field is sent only if it has changed, because an older machine would reject it. */
+/** The field is sent only if it has changed. */
 function useThin(vm: Vm) {
   const [thin, setThin] = useState(vm.thin === true);
   return { change: thin === (vm.thin === true) ? {} : { thin }, field: <ThinDisk checked={thin} onChange={setThin} /> };

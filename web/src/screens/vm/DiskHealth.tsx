@@ -118,7 +118,7 @@ export function DamagedDisk({ vm }: { vm: Vm }) {
 export function DiskHealth({ vm }: { vm: Vm }) {
   const { operate } = useMay();
   const machine = usePool().machines.find(({ name }) => name === vm.node);
-  if (!machine?.features?.includes("scrub")) return null;
+  if (!machine) return null;
 
   const scrub = (
     <Opens small dialog={(close) => <Scrub vm={vm} onClose={close} />}>

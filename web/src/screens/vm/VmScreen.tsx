@@ -25,6 +25,7 @@ import { AppCard, Updates } from "./AppCards.tsx";
 import { Details } from "./Details.tsx";
 import { DiskHealth } from "./DiskHealth.tsx";
 import { DiskSpaceCard } from "./DiskSpaceCard.tsx";
+import { Performance } from "./Performance.tsx";
 import { RecoveryPoints } from "./RecoveryPoints.tsx";
 import { Safety, SafetySummary } from "./Safety.tsx";
 import { tabOf, vmTabs } from "./sections.ts";
@@ -68,8 +69,14 @@ function useVm(key: string, rest: string[]): Vm | undefined {
   return vm;
 }
 
-function Graphs({ vm }: { vm: Vm }) {
-  return isOutOfReach(vm) ? null : <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />;
+function Usage({ vm }: { vm: Vm }) {
+  if (isOutOfReach(vm)) return null;
+  return (
+    <>
+      <Performance vm={vm} />
+      <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />
+    </>
+  );
 }
 
 function Sealed({ vm, closed }: Pick<TabProps, "vm" | "closed">) {
@@ -98,7 +105,7 @@ function OverviewTab({ vm, vmKey: key, app, notes, closed }: TabProps) {
               <DiskSpaceCard vm={vm} />
             </div>
           </div>
-          <Graphs vm={vm} />
+          <Usage vm={vm} />
         </>
       )}
     </>
@@ -136,7 +143,7 @@ function DetailsTab({ vm, closed }: TabProps) {
         {hasUpdates(vm) && <Updates vm={vm} />}
         <UsbDevices vm={vm} open={!isOutOfReach(vm) && !closed} />
       </div>
-      {vm.app && <Graphs vm={vm} />}
+      {vm.app && <Usage vm={vm} />}
     </>
   );
 }

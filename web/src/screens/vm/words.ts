@@ -39,7 +39,7 @@ const STATE_PROBLEMS = ["sync-waiting", "vm-damaged", "vm-failed", "vm-frozen", 
 
 /**
  * Explains the VM's state. Returns undefined if no explanation is needed, or if one of the VM's problems gives it. There may be no such
- * problem, because an older machine sends none, and a newer one leaves out those that follow from another.
+ * problem, because the daemon leaves out those that follow from another.
  */
 export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: Tone; text: string; advice?: Advice } | undefined {
   if (problems.some(({ code, subject }) => subject.id === vm.id && STATE_PROBLEMS.includes(code))) return undefined;

@@ -1,4 +1,4 @@
-// The text for each code of src/problem/core/problems.def.
+// The text for each code of src/services/problem/core/problems.def.
 import type { Texts } from "../text.ts";
 import { BACKUPS } from "./backups.ts";
 import { DISKS } from "./disks.ts";

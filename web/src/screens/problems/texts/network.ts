@@ -104,7 +104,7 @@ export const NETWORK: Texts = {
   "address-outdated": {
     title: "{name} has a new public address",
     says: "Enter its new address[, {address},] so that the other machines can find it.",
-    other: "If it runs PPN 0.4.0 or older, set the address on the machine itself.",
+    other: "If that fails, set the address on the machine itself.",
   },
   "not-found-on-lan": {
     title: "{name} cannot be found on this network",

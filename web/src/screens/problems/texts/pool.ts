@@ -50,14 +50,6 @@ export const POOL: Texts = {
     title: "The pool is close to its settings limit",
     says: "At the limit[ of {limit} settings], you can no longer add people, notes or alert channels.",
     more: "Removed settings also count, so edit a person instead of removing them and adding them again.",
-    cases: [
-      {
-        when: { subject: "node" },
-        title: "Upgrade {name}",
-        says: "Its older version of PPN will soon stop learning about new people, backup destinations and blocked devices, or already has.",
-        more: "[It can store at most {limit} settings.]",
-      },
-    ],
   },
   "release-ready": {
     title: "A new release of PPN OS[ ({version})] is ready",

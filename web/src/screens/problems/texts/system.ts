@@ -114,6 +114,11 @@ export const SYSTEM: Texts = {
     title: "{name} has a newer version of PPN",
     says: "Upgrade the machine that serves this web UI, which cannot show the VMs of {name} until then.",
   },
+  "version-too-old": {
+    title: "Upgrade {name}",
+    says: "Its version of PPN[ ({version})] is too old for this pool[, so nothing protects {vms}].",
+    more: "Until you upgrade it, the machine gets no VMs, replicas or backup jobs. Nothing on it is deleted.",
+  },
   "version-skew": {
     title: "{name} has a different version of PPN",
     says: "Upgrade whichever is older, {name}[ ({version})] or the machine that reports this[ ({own_version})].",

@@ -34,7 +34,7 @@ keep_asking() {
     done
 }
 
-open_with() { # ask|paper [OPTION...]
+open_with() { # ask|phrase [OPTION...]
     local key
     key=$(ppn state-key "$1" "$run/wrapped" "${@:2}") && "$lib/state" recover <<<"$key" || return
     echo "The disk is open again. The machine restarts."
@@ -43,13 +43,13 @@ open_with() { # ask|paper [OPTION...]
 }
 enter_phrase() {
     title "Open the disk with the recovery phrase"
-    open_with paper || pause
+    open_with phrase || pause
 }
 read_key_file() {
     title "Open the disk with a recovery key"
     paragraph "This is for a pool whose recovery key is a file. Copy it onto a USB stick, under the name recovery.key." \
         "Plug in no other stick, and delete the file from it afterwards."
-    with_stick recovery.key open_with paper --recovery || pause
+    with_stick recovery.key open_with phrase --recovery || pause
 }
 
 locked_page() {

@@ -109,7 +109,7 @@ restore_backups() {
     ask "Backup destination (for a disk, only the path from /media on):" && [ -n "$answer" ] || return
     options+=("--from=$answer")
     ask "Do you have the OLD pool's recovery phrase? [Y/n]" || return
-    [[ ${answer,,} = n* ]] || ppn unlock --paper || return
+    [[ ${answer,,} = n* ]] || ppn unlock --recovery-phrase || return
 
     ppn restore "${options[@]}" --dry-run | show_in_pages
     [ "${PIPESTATUS[0]}" = 0 ] || return
@@ -174,7 +174,7 @@ is_owner() {
     # The daemon knows which recovery phrase is current. The stored copy may be ten minutes old.
     { ppn state-key wrap <"$data/key" || cat "$data/wrapped"; } >"$run/wrapped" 2>/dev/null ||
         { echo "This machine does not know the pool's recovery phrase yet." && return 1; }
-    ppn state-key paper "$run/wrapped" >/dev/null
+    ppn state-key phrase "$run/wrapped" >/dev/null
 }
 
 add_device() {
@@ -230,7 +230,7 @@ use_phrase() {
     echo
     case $answer in
     e) is_owner && ppn encryption on ;;
-    u) ppn unlock --paper ;;
+    u) ppn unlock --recovery-phrase ;;
     a) ppn recover --here ;;
     d) is_owner && ask "Name of the device:" && ppn device unlock -- "$answer" ;;
     v) is_owner && renew_vpn && return ;;

@@ -36,7 +36,7 @@ prepare_phrase() {
         paragraph "Sealed VMs are only as safe as the recovery phrase. If it was ever shown or entered on a machine that was" \
             "not sealed, you get a new one now."
         ask "Was it? [Y/n]" || return
-        [[ ${answer,} = n* ]] || seen=--new-paper
+        [[ ${answer,} = n* ]] || seen=--new-recovery-phrase
     fi
     if ! ppn encryption --json | jq -e .on >/dev/null; then
         is_owner && ppn encryption on $seen

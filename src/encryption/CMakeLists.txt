@@ -1,5 +1,0 @@
-foreach(folder attest keys state_key sealing)
-    add_subdirectory(${folder})
-endforeach()
-file(GLOB sources CONFIGURE_DEPENDS api/*.c)
-ppn_library(encryption_api SOURCES ${sources} LINK ppn_node_api)

@@ -1,6 +1,0 @@
-ppn_library(vm_key SOURCES core/backup_key.c core/vm_key.c LINK ppn_base PkgConfig::SODIUM)
-file(GLOB sources CONFIGURE_DEPENDS core/*.c)
-list(FILTER sources EXCLUDE REGEX "/(backup|vm)_key\\.c$")
-ppn_core(keys SOURCES ${sources} LINK ppn_attest ppn_vm_key ppn_base PkgConfig::SODIUM)
-file(GLOB sources CONFIGURE_DEPENDS *.c)
-ppn_library(node_keys SOURCES ${sources} LINK ppn_node_peers ppn_keys ppn_attest_ecdsa ppn_host ppn_vm_shell)

@@ -1,1 +1,0 @@
-ppn_subject(failover LINK ppn_backup ppn_replica ppn_vpn ppn_wake)

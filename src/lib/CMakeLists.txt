@@ -1,0 +1,1 @@
+ppn_add_subfolders()

@@ -1,2 +1,0 @@
-file(GLOB sources CONFIGURE_DEPENDS *.c)
-ppn_core(ownership SOURCES ${sources} LINK ppn_base PkgConfig::SODIUM)

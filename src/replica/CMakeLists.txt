@@ -1,1 +1,0 @@
-ppn_subject(replica LINK ppn_node_api)

@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+
+#include "lib/base/assert.h"
+#include "lib/input/text.h"
+#include "services/app/core/compose_reading.h"
+
+/* ---- files ---- */
+
+static void clean_path(const struct compose_reading *reading, const yaml_node_t *node,
+                       const char *path, char clean[static APP_PATH_MAX + 1])
+{
+    const char *cause = app_path_clean(path, clean);
+    if (cause != NULL)
+        (void)app_yaml_fail(reading->yaml, node, "%.100s %s", path, cause);
+}
+
+static bool is_same_file(const struct app_compose_file *a, const struct app_compose_file *b)
+{
+    return strcmp(a->path, b->path) == 0 && strcmp(a->dockerfile, b->dockerfile) == 0 &&
+           (a->use == APP_COMPOSE_CONTEXT) == (b->use == APP_COMPOSE_CONTEXT);
+}
+
+static void name_file(const struct compose_reading *reading, const yaml_node_t *node,
+                      const char *path, enum app_compose_use use, const char *dockerfile)
+{
+    struct app_compose *compose = reading->compose;
+    struct app_compose_file file = {.use = use, .line = app_yaml_line(node)};
+    size_t at = 0;
+    clean_path(reading, node, path, file.path);
+    if (dockerfile != NULL)
+        clean_path(reading, node, dockerfile, file.dockerfile);
+    while (at < compose->file_count && !is_same_file(&compose->files[at], &file))
+        at++;
+    if (at == APP_FILES_MAX)
+        (void)app_yaml_fail(reading->yaml, node, "at most %d files and folders can be named",
+                            APP_FILES_MAX);
+    else if (at == compose->file_count)
+        compose->files[compose->file_count++] = file;
+    else if (compose->files[at].use < use)
+        compose->files[at] = file;
+}
+
+struct mount {
+    char source[COMPOSE_VALUE_MAX], target[COMPOSE_VALUE_MAX];
+    bool bind, read_only;
+};
+
+static void parse_mount(const struct compose_reading *reading, const yaml_node_t *node,
+                        struct mount *mount)
+{
+    char other[COMPOSE_VALUE_MAX], *source = mount->source;
+    if (app_yaml_is_mapping(node)) {
+        (void)compose_field(reading, node, "source", source);
+        (void)compose_field(reading, node, "target", mount->target);
+        mount->read_only = input_is(compose_field(reading, node, "read_only", other), "true");
+        mount->bind = input_is(compose_field(reading, node, "type", other), "bind");
+        if (!app_is_among(other, "bind volume tmpfs"))
+            (void)app_yaml_fail(reading->yaml, node,
+                                "give it a \"type:\" of bind, volume or tmpfs");
+        return;
+    }
+    struct ppn_slice rest = input_string(compose_text(reading, node, "volumes", source));
+    bool drive = source[0] != '\0' && source[0] != '.' && source[1] == ':' &&
+                 (source[2] == '\\' || (source[2] == '/' && strstr(source + 2, ":/") != NULL));
+    size_t colon = drive ? 2 + strcspn(source + 2, ":") : strcspn(source, ":");
+    /* Compose reads one letter before a colon as a Windows drive, so "d:/d" has no source
+     * either. */
+    bool anonymous = colon == rest.size || (colon == 1 && strchr(INPUT_LETTERS, source[0]) != NULL);
+    rest = input_after(rest, colon < rest.size ? colon + 1 : 0);
+    struct ppn_slice options = input_after(rest, input_find(rest, ":"));
+    (void)input_copy(mount->target, COMPOSE_VALUE_MAX,
+                     ppn_slice(rest.data, rest.size - options.size));
+    mount->read_only = input_find(options, "ro") < options.size;
+    mount->bind = !anonymous && (strspn(source, "./~\\") > 0 || drive);
+    source[anonymous ? 0 : colon] = '\0';
+}
+
+/* A Compose file from a stranger must not be able to read this machine's files, so an absolute path
+ * refers to the VM. */
+static void warn_of_absolute(const struct compose_reading *reading, const yaml_node_t *node,
+                             const char *path)
+{
+    static const char *const of_any_system[] = {
+        "/dev",           "/proc",           "/sys",         "/run",           "/var/run",
+        "/var/log",       "/var/lib/docker", "/lib/modules", "/etc/localtime", "/etc/timezone",
+        "/etc/machine-id"};
+    struct ppn_slice rest = input_string(path), name = compose_take_last(&rest, '/');
+    for (size_t i = 0; i < sizeof(of_any_system) / sizeof(of_any_system[0]); i++) {
+        if (input_begins(input_string(path), of_any_system[i]) &&
+            strcspn(path + strlen(of_any_system[i]), "/") == 0)
+            return;
+    }
+    name = name.size > 0 ? name : compose_take_last(&rest, '/');
+    if (name.size > 0)
+        compose_warn(reading, node,
+                     "%.80s is not uploaded: it is a path in the VM, and starts as an empty "
+                     "folder. To upload your own folder, put it next to this file and write ./%.*s",
+                     path, (int)name.size, (const char *)name.data);
+}
+
+static void read_volume(const struct compose_reading *reading, const yaml_node_t *volumes,
+                        size_t index)
+{
+    struct mount mount, later;
+    const yaml_node_t *node = app_yaml_item(reading->yaml, volumes, index, "volumes"), *item;
+    parse_mount(reading, node, &mount);
+    while ((item = app_yaml_item(reading->yaml, volumes, ++index, "volumes")) != NULL) {
+        if (index == APP_FILES_MAX)
+            (void)app_yaml_fail(reading->yaml, item, "a service can have at most %d volumes",
+                                APP_FILES_MAX);
+        parse_mount(reading, item, &later);
+        if (strcmp(mount.target, later.target) == 0)
+            return; /* If several mounts have the same target, the last one counts. */
+    }
+    if (mount.bind && strspn(mount.source, "/~") > 0)
+        warn_of_absolute(reading, node, mount.source);
+    else if (mount.bind)
+        name_file(reading, node, mount.source,
+                  mount.read_only ? APP_COMPOSE_NEEDED : APP_COMPOSE_WRITABLE, NULL);
+    else if (mount.source[0] != '\0')
+        (void)compose_refer(reading, node, "volumes", mount.source);
+    /* $PWD has been expanded to a dot here. */
+    if (mount.source[0] != '\0' && strspn(mount.target, "/.") == 0)
+        (void)app_yaml_fail(reading->yaml, node,
+                            "the path in the container must begin with /, like \"./data:/data\"");
+}
+
+static void read_env_file(const struct compose_reading *reading, const yaml_node_t *node)
+{
+    char path[COMPOSE_VALUE_MAX], required[COMPOSE_VALUE_MAX];
+    const yaml_node_t *named =
+        app_yaml_is_mapping(node) ? app_yaml_get(reading->yaml, node, "path") : node;
+    bool optional = input_is(compose_field(reading, node, "required", required), "false");
+    if (compose_text(reading, named, "env_file", path)[0] == '\0')
+        (void)app_yaml_fail(reading->yaml, node, "name a file, like \"env_file: app.env\"");
+    name_file(reading, node, path, optional ? APP_COMPOSE_OPTIONAL_ENV : APP_COMPOSE_ENV, NULL);
+}
+
+/* A URL, a Git address and "service:NAME" all have a colon, but later in the text than the colon of
+ * a Windows drive. */
+static bool is_remote(const char *context)
+{
+    return (strchr(context, ':') != NULL && context[1] != ':' && context[0] != '.') ||
+           input_begins(input_string(context), "github.com/");
+}
+
+/* `key` is NULL for the form NAME=PATH. */
+static void read_additional_context(void *reading, const yaml_node_t *key, const yaml_node_t *node)
+{
+    char text[COMPOSE_VALUE_MAX];
+    const char *sign = strchr(compose_text(reading, node, "context", text), '=');
+    const char *path = key == NULL && sign != NULL ? sign + 1 : text;
+    if (!is_remote(path))
+        name_file(reading, node, path, APP_COMPOSE_CONTEXT, NULL);
+}
+
+static void read_build(struct compose_reading *reading, const yaml_node_t *node)
+{
+    char context[COMPOSE_VALUE_MAX], dockerfile[COMPOSE_VALUE_MAX], path[2 * COMPOSE_VALUE_MAX + 1];
+    const yaml_node_t *more = app_yaml_get(reading->yaml, node, "additional_contexts"), *item;
+    if (app_yaml_is_mapping(more))
+        app_yaml_each(reading->yaml, more, "", read_additional_context, reading);
+    for (size_t i = 0;
+         !app_yaml_is_mapping(more) && (item = app_yaml_item(reading->yaml, more, i, "")) != NULL;
+         i++)
+        read_additional_context(reading, NULL, item);
+    (void)compose_field(reading, node, "context", context);
+    (void)compose_field(reading, node, "dockerfile", dockerfile);
+    (void)snprintf(path, sizeof(path), "%s/%s", context[0] != '\0' ? context : ".",
+                   dockerfile[0] != '\0' ? dockerfile : "Dockerfile");
+    if (is_remote(context))
+        return;
+    name_file(reading, node, context, APP_COMPOSE_CONTEXT,
+              app_yaml_has(reading->yaml, node, "dockerfile_inline") ? NULL : path);
+    if (dockerfile[0] != '\0')
+        name_file(reading, node, dockerfile[0] == '/' ? dockerfile : path, APP_COMPOSE_NEEDED,
+                  NULL);
+}
+
+static void read_config(void *context, const yaml_node_t *, const yaml_node_t *config)
+{
+    const struct compose_reading *reading = context;
+    char path[COMPOSE_VALUE_MAX];
+    if (compose_field(reading, config, "file", path).size > 0)
+        name_file(reading, app_yaml_get(reading->yaml, config, "file"), path, APP_COMPOSE_NEEDED,
+                  NULL);
+}
+
+/* ---- services ---- */
+
+static void refuse_other_file(struct app_yaml *yaml, const yaml_node_t *node)
+{
+    if (node != NULL)
+        (void)app_yaml_fail(yaml, node,
+                            "PPN reads only one Compose file and its overrides; copy the services "
+                            "of the other one into this one");
+}
+
+static void read_service(void *context, const yaml_node_t *key, const yaml_node_t *service)
+{
+    struct compose_reading *reading = context;
+    struct app_yaml *yaml = reading->yaml;
+    const yaml_node_t *build = app_yaml_get(yaml, service, "build"), *item;
+    const yaml_node_t *extends = app_yaml_get(yaml, service, "extends");
+    const yaml_node_t *label_files = app_yaml_get(yaml, service, "label_file");
+    const yaml_node_t *volumes = app_yaml_get(yaml, service, "volumes");
+    const yaml_node_t *env_files = app_yaml_get(yaml, service, "env_file");
+    refuse_other_file(yaml, app_yaml_get(yaml, extends, "file"));
+    if (!compose_is_enabled(reading, service))
+        return;
+    if (build == NULL && app_yaml_get(yaml, service, "image") == NULL)
+        (void)app_yaml_fail(yaml, key,
+                            "the service \"%.60s\" has neither \"image:\" nor \"build:\"; check "
+                            "the indentation",
+                            app_yaml_text(yaml, key, ""));
+    reading->name = app_yaml_text(yaml, key, "");
+    reading->service = service;
+    compose_check_service(reading);
+    compose_read_ports(reading);
+    for (size_t i = 0; app_yaml_item(yaml, volumes, i, "volumes") != NULL; i++)
+        read_volume(reading, volumes, i);
+    for (size_t i = 0; (item = app_yaml_item(yaml, label_files, i, "label_file")) != NULL; i++)
+        read_env_file(reading, item);
+    for (size_t i = 0; (item = app_yaml_item(yaml, env_files, i, "env_file")) != NULL; i++)
+        read_env_file(reading, item);
+    if (build != NULL)
+        read_build(reading, build);
+}
+
+/* Compose expands the variables of each file before it merges them, so a value that is overridden
+ * counts too. */
+static void check_variables(const struct compose_reading *reading, const yaml_document_t *document)
+{
+    for (const yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {
+        char unset[APP_ENV_NAME_SHOWN] = "";
+        if (node->type == YAML_SCALAR_NODE)
+            compose_expand(reading, node, "", &(struct ppn_writer){.overflow = true}, unset);
+        if (unset[0] != '\0')
+            compose_warn(reading, node,
+                         "%s is not in .env, so it is empty; to get a dollar sign, write $$",
+                         unset);
+    }
+}
+
+static void read_project(struct compose_reading *reading)
+{
+    char name[COMPOSE_VALUE_MAX];
+    struct app_yaml *yaml = reading->yaml;
+    const yaml_node_t *services = app_yaml_get(yaml, yaml->root, "services");
+    refuse_other_file(yaml, app_yaml_get(yaml, yaml->root, "include"));
+    compose_check_schema(reading);
+    (void)input_copy(reading->compose->name, sizeof(reading->compose->name),
+                     compose_field(reading, yaml->root, "name", name));
+    app_yaml_each(yaml, services, "services", read_service, reading);
+    app_yaml_each(yaml, app_yaml_get(yaml, yaml->root, "configs"), "configs", read_config, reading);
+    app_yaml_each(yaml, app_yaml_get(yaml, yaml->root, "secrets"), "secrets", read_config, reading);
+    if (reading->service == NULL)
+        compose_warn(
+            reading, services,
+            "no service would run; name their profiles in .env, like COMPOSE_PROFILES=web");
+    compose_choose_address(reading);
+}
+
+bool app_is_compose(const struct app_yaml *yaml)
+{
+    return app_yaml_get(yaml, yaml->root, "services") != NULL ||
+           app_yaml_get(yaml, yaml->root, "include") != NULL;
+}
+
+/* A recipe may repeat the merge key in a mapping, but Compose rejects that like any other duplicate. */
+static void check_merge_keys(struct app_yaml *merged, const yaml_document_t *document)
+{
+    for (const yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {
+        if (node->type != YAML_MAPPING_NODE)
+            continue;
+
+        unsigned count = 0;
+        for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
+             pair < node->data.mapping.pairs.top; pair++) {
+            const yaml_node_t *key = document->nodes.start + pair->key - 1;
+            if (strcmp((const char *)key->data.scalar.value, "<<") == 0 && ++count > 1)
+                (void)app_yaml_fail(merged, key,
+                                    "Compose allows only one \"<<\" in a mapping; "
+                                    "combine them, as in \"<<: [*first, *second]\"");
+        }
+    }
+}
+
+bool app_compose_read(struct app_yaml *yaml, const struct app_env *env, struct app_compose *compose)
+{
+    struct app_yaml merged = {0};
+    struct compose_reading reading = {.yaml = &merged, .env = env, .compose = compose};
+    size_t offset = 0;
+    PPN_ASSERT(yaml->root != NULL);
+    memset(compose, 0, sizeof(*compose));
+    for (struct app_yaml *one = yaml; one != NULL; one = one->override) {
+        for (yaml_node_t *node = one->document.nodes.start; node < one->document.nodes.top; node++)
+            node->start_mark.line += offset;
+        offset += APP_COMPOSE_LINE_OFFSET;
+    }
+    compose_merge(yaml, &merged);
+    read_project(&reading);
+    for (const struct app_yaml *one = yaml; one != NULL; one = one->override) {
+        check_merge_keys(&merged, &one->document);
+        check_variables(&reading, &one->document);
+    }
+    yaml->mistake = merged.mistake;
+    app_yaml_free(&merged);
+    return app_yaml_ok(yaml);
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: ISC
+/* How concurrent changes of a person are merged. Whatever grants less access wins. */
+
+#include "lib/base/json.h"
+#include "pool/shared/shared_rules.h"
+#include "services/devices/people/people.h"
+
+#define ACCESS "access to VMs"
+
+/* A person cannot have more VMs than the limit, or operate one that they cannot reach. */
+static const char *repair(json_t *person)
+{
+    json_t *vms = json_object_get(person, "vms"), *operate = json_object_get(person, "operate");
+    size_t before = json_array_size(vms) + json_array_size(operate);
+    while (json_array_size(vms) > PEOPLE_VMS_MAX)
+        (void)json_array_remove(vms, PEOPLE_VMS_MAX);
+
+    for (size_t i = json_array_size(operate); i-- > 0;) {
+        if (!ppn_json_has(vms, json_string_value(json_array_get(operate, i))))
+            (void)json_array_remove(operate, i);
+    }
+    return json_array_size(vms) + json_array_size(operate) < before ? ACCESS : NULL;
+}
+
+const struct shared_rules people_rules = {
+    .fields = (const struct shared_field[]){{.key = "name", .title = "name"},
+                                            {.key = "vms", .title = ACCESS, .set = true},
+                                            {.key = "operate", .title = ACCESS, .set = true},
+                                            {}},
+    .removal = SHARED_REMOVAL_IS_FINAL,
+    .repair = repair,
+    .title = "the person",
+    .title_key = "name"};

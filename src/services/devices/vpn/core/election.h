@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides which members compete to bind the VPN at the relay, which accepts only one of them.
+ * Pure. */
+
+struct vpn_candidate {
+    bool available; /* the member is alive, and may serve through the relay */
+    bool is_server, in_office;
+};
+
+/* A member binds if it is available, and no other member outranks it. */
+bool vpn_outranks(struct vpn_candidate other, struct vpn_candidate self);

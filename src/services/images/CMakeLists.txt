@@ -1,0 +1,1 @@
+ppn_subject(images_routes LINK ppn_node_api)

@@ -1,0 +1,1 @@
+ppn_subject(members LINK ppn_status ppn_upgrade)

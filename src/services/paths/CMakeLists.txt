@@ -1,0 +1,1 @@
+ppn_subject(paths LINK ppn_address)

@@ -1,0 +1,1 @@
+ppn_subject(reach_routes LINK ppn_people ppn_replica)

@@ -1,0 +1,1 @@
+ppn_subject(shared LINK ppn_node_api)

@@ -1,0 +1,1 @@
+ppn_subject(status LINK ppn_problem ppn_problem_json ppn_reach_routes ppn_node_mesh)

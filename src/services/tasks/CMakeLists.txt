@@ -1,0 +1,1 @@
+ppn_subject(tasks_routes LINK ppn_node_api)

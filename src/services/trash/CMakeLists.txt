@@ -1,0 +1,1 @@
+ppn_subject(trash LINK ppn_replica)

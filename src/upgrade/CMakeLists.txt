@@ -1,2 +1,0 @@
-ppn_subject(upgrade LINK ppn_move ppn_host ppn_os_sha256)
-target_link_libraries(ppn_upgrade_core PUBLIC ppn_input)
