@@ -6,7 +6,7 @@ from typing import Callable
 from draw import Event, Needs, action
 from failover import await_absence, lose_power, promises
 from machines import RELAY
-from model import MIB, NODES, nothing, power_cut
+from model import MIB, NODES, keeps_replicas, nothing, power_cut
 from rewind import is_restored, is_saved
 from waiting import need, until
 
@@ -119,6 +119,7 @@ def turns_read_only(game, trouble):
     lab.guests.resting = True
     game.settle()
     game.check_protection()
+    replicas = {vm["id"] for vm in game.view.vms.values() if vm.get("copy_node") == trouble.node}
     lab.machines.make_read_only(trouble.node)
 
     def is_noticed(node):
@@ -130,7 +131,7 @@ def turns_read_only(game, trouble):
              f"the disk of {trouble.node} is read-only, and no problem on {node} says so")
     for node in NODES:
         until(lambda: is_noticed(node))
-    game.conclude([])
+    game.conclude([[keeps_replicas(trouble.node, replicas)]])
 
 
 def is_restarted(game, trouble):

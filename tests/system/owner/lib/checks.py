@@ -300,6 +300,18 @@ class Checks:
         for name, asked_ms in asked.items():
             until(lambda: self.is_protected_or_reported(name, asked_ms))
         self.conclude([])
+        if not self.is_troubled():
+            self.forget_stale_replicas(asked)
+
+    def forget_stale_replicas(self, updated):
+        """After an update, a replica on any other machine no longer counts, because PPN then deletes it.
+
+        The updated replica may keep its stale snapshots, because their deletion follows the update and is not reported.
+        """
+        for name in updated:
+            replica_node = self.view.vms[name].get("copy_node")
+            for vm in (world.vms[name] for world in self.worlds):
+                vm.stale_snapshots = {node: one for node, one in vm.stale_snapshots.items() if node == replica_node}
 
     # ---- disks that no guest has ----
 

@@ -83,6 +83,7 @@ def loses(node, vm_ids, ports):
         world.trash = {name: vm for name, vm in world.trash.items() if vm.nodes != {node}}
         for vm in [*world.vms.values(), *world.trash.values()]:
             vm.ports -= ports
+            vm.stale_snapshots.pop(node, None)
     return effect
 
 

@@ -7,7 +7,7 @@ keeps all that are possible, and drops those that an observation contradicts. It
 The content of a disk is a set of states from history.py, because a guest writes while it is being copied.
 """
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import permutations
 
 from history import EMPTY, FOREVER
@@ -38,6 +38,7 @@ class Vm:
     versions: list = field(default_factory=list)  # (name, its VERSIONED fields, until when)
     removed_snapshots: dict = field(default_factory=dict)
     copied_snapshots: set = field(default_factory=set)
+    stale_snapshots: dict = field(default_factory=dict)  # node: those of the replica that its read-only disk has kept
     replica_restored: float = 0  # until a later update, PPN does not know which snapshots the replica has lost
     unsure_snapshots: set = field(default_factory=set)  # these may be missing from the next view
 
@@ -129,6 +130,7 @@ class World:
             seen = view.vms[name]
             if name not in view.away:
                 vm.id, vm.nodes, vm.running = seen["id"], {seen["node"]}, {seen["running"]}
+                vm.stale_snapshots.pop(seen["node"], None)
                 vm.settings.update({key: seen[key] for key in DISK_SIZES})
                 vm.snapshots = {one: vm.snapshots[one] for one in seen["snapshots"]}
                 is_current = seen["copy_unix_ms"] / 1000 >= vm.replica_restored
@@ -188,6 +190,27 @@ def power_cut(node, busy=()):
     return effect
 
 
+def keeps_replicas(node, vm_ids):
+    """These replicas keep their present snapshots, because PPN can neither update nor delete them."""
+    def effect(world):
+        for vm in (vm for vm in world.vms.values() if vm.id in vm_ids):
+            vm.stale_snapshots[node] = united(vm.stale_snapshots.get(node, {}), vm.removed_snapshots, vm.snapshots)
+    return effect
+
+
+def united(*lists):
+    """The snapshots of all lists. One may have several contents, because its name may have been used again."""
+    return {name: frozenset().union(*(one.get(name, ()) for one in lists)) for name in set().union(*lists)}
+
+
+def on_stale_replicas(vm):
+    """The VM on each of its possible nodes that has a stale replica. Only there can it regain lost snapshots."""
+    for node in sorted(vm.nodes & vm.stale_snapshots.keys()):
+        stale = {name: one for name, one in vm.stale_snapshots[node].items() if name not in vm.copied_snapshots}
+        yield replace(vm, nodes={node}, snapshots=united(vm.snapshots, stale),
+                      unsure_snapshots=vm.unsure_snapshots | stale.keys())
+
+
 def restricted(settings, newer):
     """A failover keeps the restrictions of newer settings that it knows of. No rule of a run covers another one."""
     result = dict(settings, no_internet=settings["no_internet"] or newer["no_internet"],
@@ -206,8 +229,7 @@ def goes_back(vm_id, nodes, content):
         vm = world.vms.pop(name)
         versions = [(name, vm.version(), FOREVER), *vm.versions]
 
-        for snapshot, removed in vm.removed_snapshots.items():  # its name may have been used again
-            vm.snapshots[snapshot] = vm.snapshots.get(snapshot, frozenset()) | removed
+        vm.snapshots = united(vm.snapshots, vm.removed_snapshots)
         vm.unsure_snapshots = (vm.snapshots.keys() - vm.copied_snapshots) | vm.removed_snapshots.keys()
         vm.nodes, vm.versions, vm.removed_snapshots = set(nodes), [], {}
         vm.replace_disk(content)
@@ -217,7 +239,8 @@ def goes_back(vm_id, nodes, content):
         for old_name, version, _ in versions:
             for settings in distinct([restricted(version["settings"], known["settings"]) for _, known, _ in versions]):
                 vars(vm).update(version, running=version["running"] | running, settings=settings)
-                worlds.append(deepcopy(world))
-                worlds[-1].vms[old_name] = deepcopy(vm)
+                for placed in (vm, *on_stale_replicas(vm)):
+                    worlds.append(deepcopy(world))
+                    worlds[-1].vms[old_name] = deepcopy(placed)
         return distinct(worlds)
     return effect
