@@ -8,7 +8,9 @@
  * ciphertext.
  *
  * The diff image is an empty qcow2 whose external data file is the disk in the new container.
- * Rebasing it from one view to another therefore writes their differences into the container. */
+ * Rebasing it from one view to another therefore writes their differences into the container.
+ * `rebase` also compares unallocated ranges, so it runs once for each of the VM's disks, and never
+ * sees the large gaps between them. */
 
 #include "vm/disk/vm_luks_copy.h"
 
@@ -24,6 +26,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/assert.h"
+#include "lib/base/number.h"
 #include "lib/model/vm_fields.h"
 #include "lib/os/os_file.h"
 #include "pool/keys/vm_key.h"
@@ -46,11 +49,12 @@ struct vm_luks_copy {
     char original[VM_PATH_MAX + 1], path[VM_PATH_MAX + 1];
     /* Arguments for qemu-img. `file_view` is the outermost qcow2, which has the snapshots.
      * `bare_view` has no base image, because `info` refuses the options for one. */
-    char *file_view, *bare_view, *view, *other_view, *diff, *diff_layout;
+    char *file_view, *bare_view, *view, *diff_layout;
     char disk_size[24];
     json_t *snapshots;
-    uint32_t state;
+    uint32_t state, disk;
     uint64_t state_bytes, disk_bytes; /* the sizes of this state and of the disk in the container */
+    uint64_t other_view_bytes;
     bool comparing;
     int memory[IN_MEMORY], container;
     struct vm_luks *luks;
@@ -67,8 +71,6 @@ void vm_luks_copy_cancel(struct vm_luks_copy *copy)
     free(copy->file_view);
     free(copy->bare_view);
     free(copy->view);
-    free(copy->other_view);
-    free(copy->diff);
     free(copy->diff_layout);
     json_decref(copy->snapshots);
     sodium_memzero(copy, sizeof(*copy));
@@ -110,11 +112,34 @@ static json_t *view_node(const struct vm_luks_copy *copy, enum file view, json_t
     return copy->encrypted ? vm_img_clear(file, VM_IMG_OLD_SECRET) : file;
 }
 
+/* The current disk's part of an image of this size. The last disk extends to the end. */
+static struct ppn_disk_range disk_range(const struct vm_luks_copy *copy, uint64_t image_bytes)
+{
+    const struct ppn_disk_layout *layout = &copy->config.layout;
+    struct ppn_disk_range disk = layout->disks[copy->disk];
+    uint64_t offset = ppn_min(disk.offset, image_bytes), rest = image_bytes - offset;
+
+    return (struct ppn_disk_range){
+        offset, copy->disk + 1 < layout->count ? ppn_min(disk.bytes, rest) : rest};
+}
+
+static json_t *disk_node(const struct vm_luks_copy *copy, enum file view)
+{
+    struct ppn_disk_range range =
+        disk_range(copy, view == VIEW ? copy->disk_bytes : copy->other_view_bytes);
+
+    return json_pack("{s:s, s:I, s:I, s:o}", "driver", "raw", "offset", (json_int_t)range.offset,
+                     "size", (json_int_t)range.bytes, "file",
+                     view_node(copy, view, base_node(copy)));
+}
+
+/* The data file has no size, because qcow2 fills a disk's last cluster with zeros. */
 static json_t *diff_node(const struct vm_luks_copy *copy)
 {
-    return json_pack("{s:s, s:o, s:o, s:o}", "driver", "qcow2", "file", vm_img_layer_file(DIFF),
-                     "data-file", vm_img_output_clear(), "backing",
-                     view_node(copy, VIEW, base_node(copy)));
+    return json_pack("{s:s, s:o, s:{s:s, s:I, s:o}, s:o}", "driver", "qcow2", "file",
+                     vm_img_layer_file(DIFF), "data-file", "driver", "raw", "offset",
+                     (json_int_t)disk_range(copy, copy->disk_bytes).offset, "file",
+                     vm_img_output_clear(), "backing", disk_node(copy, VIEW));
 }
 
 /* `create` empties the data file that it is given, so it gets a spare file instead of the real
@@ -309,23 +334,43 @@ static void copy_all(struct vm_script *script)
 static void make_diff(struct vm_script *script)
 {
     const struct vm_luks_copy *copy = script->owner;
-    run_on_views(
-        script, copy->memory[DIFF], &copy->key,
-        VM_IMG_ARGUMENTS("create", "-qfqcow2", copy->diff_layout, VM_IMG_OUTPUT, copy->disk_size));
+    char size[24];
+
+    (void)snprintf(size, sizeof(size), "%" PRIu64, disk_range(copy, copy->disk_bytes).bytes);
+    run_on_views(script, copy->memory[DIFF], &copy->key,
+                 VM_IMG_ARGUMENTS("create", "-qfqcow2", copy->diff_layout, VM_IMG_OUTPUT, size));
 }
 
 static void copy_differences(struct vm_script *script)
 {
     const struct vm_luks_copy *copy = script->owner;
-    run_on_views(script, copy->container, &copy->key,
-                 VM_IMG_ARGUMENTS("rebase", "-Fqcow2", "-b", copy->other_view, copy->diff));
+    char *previous = vm_img_name(disk_node(copy, OTHER_VIEW));
+    char *diff = vm_img_name(diff_node(copy));
+
+    if (previous && diff)
+        run_on_views(script, copy->container, &copy->key,
+                     VM_IMG_ARGUMENTS("rebase", "-Fraw", "-b", previous, diff));
+    else
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+    free(previous);
+    free(diff);
+}
+
+static void next_disk(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+
+    if (++copy->disk < copy->config.layout.count && disk_range(copy, copy->disk_bytes).bytes > 0)
+        vm_script_go_to(script, make_diff);
 }
 
 static void copy_state(struct vm_script *script)
 {
     static vm_script_step *const first[] = {copy_all, NULL};
-    static vm_script_step *const later[] = {make_diff, copy_differences, NULL};
-    const struct vm_luks_copy *copy = script->owner;
+    static vm_script_step *const later[] = {make_diff, copy_differences, next_disk, NULL};
+    struct vm_luks_copy *copy = script->owner;
+
+    copy->disk = 0;
     vm_script_call(script, copy->state == 0 ? first : later);
 }
 
@@ -355,6 +400,7 @@ static void next_state(struct vm_script *script)
     int view = copy->memory[VIEW];
     copy->memory[VIEW] = copy->memory[OTHER_VIEW];
     copy->memory[OTHER_VIEW] = view;
+    copy->other_view_bytes = copy->disk_bytes;
     vm_script_go_to(script, make_view);
 }
 
@@ -425,11 +471,8 @@ static enum ppn_error prepare(struct vm_luks_copy *copy, struct ppn_failure *fai
     copy->file_view = vm_img_name(file_view_node(VIEW, json_null()));
     copy->bare_view = vm_img_name(view_node(copy, VIEW, json_null()));
     copy->view = vm_img_name(view_node(copy, VIEW, base_node(copy)));
-    copy->other_view = vm_img_name(view_node(copy, OTHER_VIEW, base_node(copy)));
-    copy->diff = vm_img_name(diff_node(copy));
     copy->diff_layout = diff_layout();
-    if (!copy->file_view || !copy->bare_view || !copy->view || !copy->other_view || !copy->diff ||
-        !copy->diff_layout)
+    if (!copy->file_view || !copy->bare_view || !copy->view || !copy->diff_layout)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return error;
 }

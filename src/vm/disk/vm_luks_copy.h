@@ -7,6 +7,7 @@
  * written, so the snapshots share their data as before. The original stays unchanged, except that
  * its bitmaps are dropped if it has snapshots. */
 
+#include "lib/model/disk_layout.h"
 #include "vm/disk/vm_luks.h"
 #include "vm/qemu/vm_image.h"
 
@@ -23,6 +24,9 @@ struct vm_luks_copy_config {
     /* A larger snapshot is refused, because all later states would get its size. 0 means no
      * limit. */
     uint64_t snapshot_max_bytes;
+    /* The states are equal between these disks, so no differences are looked for there. Without
+     * disks, the whole image is searched. */
+    struct ppn_disk_layout layout;
     /* Called, unless it is NULL, when the step "copying" or "comparing" begins for a state. The
      * last state is the current disk. */
     void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);

@@ -330,6 +330,18 @@ static uint64_t guest_bytes(const struct vm_instance *instance)
                : 0;
 }
 
+/* Returns no disks if a snapshot may have data between them, as a former recovery point can. */
+static struct ppn_disk_layout shared_layout(const struct vm_instance *instance,
+                                            const char *directory)
+{
+    struct vm_snapshots list;
+    bool fits = instance && vm_snapshots_read(directory, &list, nullptr) == PPN_OK;
+
+    for (uint32_t i = 0; fits && i < list.count; i++)
+        fits = vm_snapshot_check_fit(&list.all[i], &instance->vm.record.config, nullptr) == PPN_OK;
+    return fits ? ppn_disks_layout(&instance->vm.record.config.demand) : (struct ppn_disk_layout){};
+}
+
 static void begin_copy(struct vm_script *script)
 {
     struct vm_conversion *conversion = script->owner;
@@ -348,6 +360,7 @@ static void begin_copy(struct vm_script *script)
                                          .path = path,
                                          .base = &image,
                                          .snapshot_max_bytes = guest_bytes(instance),
+                                         .layout = shared_layout(instance, script->directory),
                                          .on_step = on_copy_step,
                                          .done = on_copied,
                                          .context = conversion};
