@@ -29,6 +29,9 @@
 enum { BASE_DEPTH = 3 };
 /* The timeout doubles with each consecutive reconnect, for a machine that is merely slow. */
 enum { PING_MS = 250, PING_MAX_S = 8 };
+/* A snapshot-access node takes a request for each 64 KiB, even of zeros. After a guest has trimmed its
+ * free space, a round through that node could therefore take many minutes. */
+constexpr uint64_t TRIMMED_ROUND_BYTES_MAX = UINT64_C(16) << 30;
 
 static int open_folder(const struct vm_script *script)
 {
@@ -67,7 +70,8 @@ static void describe(struct vm_script *script)
     if (!session->source[0])
         return;
     /* A slice needs to know what is in the base image, which snapshot-access does not show. */
-    source->trims = !session->off && request->filled_bytes == 0;
+    source->trims = !session->off && request->filled_bytes == 0 &&
+                    session->data_bytes <= TRIMMED_ROUND_BYTES_MAX;
     (void)ppn_text_copy(source->bitmap, sizeof(source->bitmap), VM_INCREMENT_CHANGES_BITMAP);
     source->filled_bytes = request->filled_bytes > 0 ? request->filled_bytes : UINT64_MAX;
 }

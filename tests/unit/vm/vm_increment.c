@@ -581,6 +581,25 @@ static void tracks_a_large_disk(void)
     puts("the bitmaps of a disk of 2 TiB fit into the VM's memory limit");
 }
 
+static void sends_a_large_trim_from_the_scratch_file(void)
+{
+    for (int gib = 2; gib < 102; gib++)
+        guest_io("discard -q %dG 1G", gib);
+    guest_io("write -q -P 1 1012M 1M");
+    sink_ask_for_ever(&copy, "write -q -P 1 1002M 4M");
+    json_t *nodes = qmp("query-named-block-nodes", NULL);
+    CHECK(ppn_json_item(nodes, "node-name", "increment") &&
+          !ppn_json_item(nodes, "node-name", "marks"));
+    json_decref(nodes);
+    guest_io("write -q -P 2 1012M 64k");
+
+    sink_read(&copy);
+    CHECK(sink_wait(&copy) == VM_INCREMENT_TAKEN);
+    sink_apply(&copy);
+    CHECK(sink_has(&copy, 1, "1012M 1M") && copy.zero_bytes >= 100 * GIB);
+    puts("a round after a trim of 100 GiB needs no request for each block, and keeps its point");
+}
+
 static void goes_on_beside_an_export(void)
 {
     struct vm_hold *hold = NULL;
@@ -880,6 +899,7 @@ int main(int argc, char **argv)
         connects_beside_backups(40);
     } else if (strcmp(argv[2], "large") == 0) {
         tracks_a_large_disk();
+        sends_a_large_trim_from_the_scratch_file();
     } else if (strcmp(argv[2], "commands") == 0) {
         lets_a_snapshot_go_first();
         grows();
