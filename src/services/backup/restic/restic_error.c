@@ -126,6 +126,7 @@ static const struct pattern {
     PATTERN(READ_ONLY, "read-only file system"),
     PATTERN(DENIED, "permission denied"),
     PATTERN(NO_REASON, "(SSH_FX_FAILURE)"),
+    PATTERN(NO_REASON, "\": Failure"), /* the same from sftp */
     PATTERN(NO_REPOSITORY, "bucket does not exist"),
     PATTERN(NO_REPOSITORY, "bucket not found"),
     PATTERN(NO_REPOSITORY, "does not exist", .also = "open config file"),

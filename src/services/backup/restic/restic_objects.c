@@ -90,8 +90,9 @@ static enum ppn_error change(struct restic_job *job, const struct restic_transfe
     os_child_result_free(&result);
     if (done)
         return PPN_OK;
-    /* The schedule treats a full server and an absent one differently from other failures. */
-    if (job->transfer.code != PPN_ERROR_NO_SPACE && job->transfer.code != PPN_ERROR_UNREACHABLE)
+    /* The schedule treats a full server and an absent one differently, and a refusal has advice. */
+    if (job->transfer.code != PPN_ERROR_NO_SPACE && job->transfer.code != PPN_ERROR_UNREACHABLE &&
+        job->transfer.code != PPN_ERROR_REFUSED)
         return cannot(job, "write", path, job->words);
 
     job->failure = job->transfer;

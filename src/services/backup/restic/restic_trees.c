@@ -111,6 +111,10 @@ bool restic_trees_exist(const struct restic_trees *trees, const struct restic_re
                 restic_hash_is(restic_slice(&bytes), &pack->id);
     }
     free(bytes.data);
+
+    /* The packs of a server are not listed, so a deleted one shows only when it is read. */
+    if (reader->job->folder < 0 && reader->job->failure.code == PPN_ERROR_IO)
+        reader->job->failure = (struct ppn_failure){};
     return exist;
 }
 

@@ -42,12 +42,14 @@ def listening(port: int, script: str, folder: Path) -> Iterator[None]:
 
 
 def sftp(own: Path, repository: Path, port: int) -> tuple[str, Json]:
+    """This server also has a full file system, at /run/full."""
     for name in "host", "user":
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", own / name], check=True)
     (own / "config").write_text("\n".join([
         f"ListenAddress 127.0.0.1:{port}", f"HostKey {own}/host", f"AuthorizedKeysFile {own}/user.pub", "PidFile none",
         "StrictModes no", "KexAlgorithms curve25519-sha256", "Subsystem sftp internal-sftp", ""]))
-    return ("mount -t tmpfs none /run; mkdir -m 755 /run/sshd; /usr/sbin/sshd -D -e -f config",
+    return ("mount -t tmpfs none /run; mkdir -m 755 /run/sshd /run/full; "
+            "mount -t tmpfs -o size=4k none /run/full; echo >/run/full/filler; /usr/sbin/sshd -D -e -f config",
             {"location": f"sftp://anna@127.0.0.1:{port}/{repository}", "ssh_key": (own / "user").read_text(),
              "host_key": (own / "host.pub").read_text().strip()})
 
