@@ -266,12 +266,19 @@ static void begin_first_increment(uint32_t end_page)
     CHECK(!send_until(end_page, 0));
 }
 
+/* If `qemu-img commit` runs out of space, it may leak the cluster that it was allocating. */
+static bool commit_ran_out_of_space;
+
 /* `check` compares all checksums of so small a disk, but tolerates leaked clusters. */
 static void must_be_complete(void)
 {
     replica()->facts.scrubbed_unix_ms = 0;
     replica_is_true();
-    CHECK(RUN("qemu-img", "check", "-q", replica_file("disk.qcow2")));
+    CHECK(RUN(
+        "sh", "-c",
+        "qemu-img check --output=json \"$0\" | jq -e -n --argjson max $1 "
+        "'input | .\"check-errors\" == 0 and .corruptions == null and .leaks <= $max' >/dev/null",
+        replica_file("disk.qcow2"), commit_ran_out_of_space ? "4" : "0"));
 }
 
 /* ---- without faults ---- */
@@ -410,6 +417,7 @@ static bool survives_after(uint32_t turns, uint32_t end_page, struct tally *tall
     (void)unlink("holder/filler");
 
     const struct vm_replica_facts *facts = &replica()->facts;
+    commit_ran_out_of_space = fault == fill_disk && facts->journal == VM_JOURNAL_COMMIT;
     tally->appending += facts->tail_offset > 0;
     tally->linking += facts->journal == VM_JOURNAL_SNAPSHOTS;
     tally->journal += facts->journal == VM_JOURNAL_COMMIT;
