@@ -47,7 +47,7 @@ setup: |
   project=$(compose config)
   has() { [ "$(printf '%s\n' "$project" | grep -cE "$1")" != 0 ]; }
   # The folder has passwords, but a container that mounts it may not run as root.
-  if has '(source:|-) /srv/compose(:|$)'; then chmod go+rx /srv/compose; else chmod 700 /srv/compose; fi
+  if has '(source:|device:|-) /srv/compose(:|$)'; then chmod go+rx /srv/compose; else chmod 700 /srv/compose; fi
   # Many projects mount this file, which Debian 13 no longer has. Docker may have made a folder in its place.
   [ ! -d /etc/timezone ] || rmdir /etc/timezone || :
   zone=$(readlink /etc/localtime || echo Etc/UTC)

@@ -69,6 +69,8 @@ test("a Compose file is sent as it is, or refused with the cause", () => {
     "up-compose",
     { name: "wiki", domain: "", node: "", emulation: false, memory: "", disk: "", compose: text, env: "" },
   ]);
+  const withRule = upCommand(named(RECIPES, "compose"), { ...DEFAULT_APP_FORM, name: "wiki", compose: text, outbound: " 10.0.0.2:445 " });
+  assert.deepEqual(withRule[1], { ...send(text)[1], outbound: "10.0.0.2:445" });
   assert.throws(() => send(" \n"), /is missing/);
   assert.doesNotThrow(() => send("#".repeat(100_000)));
   assert.throws(() => send("#".repeat(300_000)), /250 KiB/);

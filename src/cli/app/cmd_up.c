@@ -9,6 +9,7 @@
 
 #include "cli/app/app_client.h"
 #include "cli/app/up_guest.h"
+#include "cli/app/up_needs.h"
 #include "cli/app/up_project.h"
 #include "cli/app/up_tar.h"
 #include "cli/app/up_vm.h"
@@ -222,6 +223,8 @@ static int find_changes(struct up *up)
 {
     const struct app_recipe *recipe = &up->source.recipe;
     int code = find_vm_and_files(up);
+    if (code == CLI_OK)
+        code = up_needs_check(up->cli, &up->source, up->ask.body, up->vm);
     if (code != CLI_OK)
         return code;
     if (up->vm == NULL) {

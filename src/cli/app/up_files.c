@@ -13,7 +13,8 @@
 #include "lib/input/text.h"
 #include "services/app/core/compose_ignore.h"
 
-enum { MODE_PLAIN = S_IFREG | 0644, MODE_PROGRAM = S_IFREG | 0755, DISK_BLOCK = 4096 };
+enum { MODE_PLAIN = S_IFREG | 0644, MODE_PROGRAM = S_IFREG | 0755, MODE_FOLDER = S_IFDIR | 0755 };
+enum { DISK_BLOCK = 4096 };
 
 /* After the first error, which is printed, nothing more is added. */
 struct listing {
@@ -328,6 +329,30 @@ static void add_context(struct listing *listing, const struct app_compose_file *
     free(patterns.bytes);
 }
 
+/* It counts as a data folder, so the guest creates it only if nothing is at that path. */
+static void add_empty_folder(struct listing *listing, const char *parent, const char *path)
+{
+    char name[PATH_MAX];
+    (void)snprintf(name, sizeof(name), "data%s/%s", parent, path);
+    struct up_file *file = add_once(listing, name, input_string(""));
+    if (file == NULL)
+        return;
+    file->status.st_mode = MODE_FOLDER;
+    add_to_manifest(listing, file, 'D', -1);
+    file->line = listing->files->lines;
+    summarize(listing, NULL, true);
+}
+
+/* The project's own folder is left to the paths that are relative to it. */
+static void add_folder_in_vm(struct listing *listing, const char *path)
+{
+    const char *project = &UP_COMPOSE_FOLDER[1];
+    size_t size = strlen(project);
+    if (strcmp(path, ".") != 0 &&
+        (strncmp(path, project, size) != 0 || strcspn(path + size, "/") > 0))
+        add_empty_folder(listing, "", path);
+}
+
 static void add_compose_file(struct listing *listing, const struct app_compose_file *file)
 {
     struct tree tree = {.from = file->path};
@@ -345,8 +370,11 @@ static void add_compose_file(struct listing *listing, const struct app_compose_f
         (void)up_error_at(listing->document, file->line, file->path,
                           "is missing, so the container engine creates a folder with that name");
     /* Whatever the VM stores at a writable path is treated as data. */
-    if (file->use == APP_COMPOSE_WRITABLE && type == 0) {
-        bool is_top = strcmp(file->path, ".") == 0;
+    bool is_missing = file->use == APP_COMPOSE_WRITABLE && type == 0;
+    bool is_top = strcmp(file->path, ".") == 0;
+    if (is_missing && file->must_exist && !is_top) {
+        add_empty_folder(listing, UP_COMPOSE_FOLDER, file->path);
+    } else if (is_missing) {
         (void)fprintf(listing->manifest, "D none - " UP_COMPOSE_FOLDER "%s%s\n", is_top ? "" : "/",
                       is_top ? "" : file->path);
         listing->files->lines++;
@@ -373,8 +401,13 @@ static void add_compose(struct listing *listing)
             add_compose_text(listing, source->compose.files[i].path, source->env_files[i].bytes,
                              source->env_files[i].size);
     }
-    for (size_t i = 0; i < source->compose.file_count && listing->code == CLI_OK; i++)
-        add_compose_file(listing, &source->compose.files[i]);
+    for (size_t i = 0; i < source->compose.file_count && listing->code == CLI_OK; i++) {
+        const struct app_compose_file *file = &source->compose.files[i];
+        if (file->use == APP_COMPOSE_IN_VM)
+            add_folder_in_vm(listing, file->path);
+        else
+            add_compose_file(listing, file);
+    }
     add_text(listing, "/etc/compose/", "files", MODE_PLAIN, input_string(names));
     add_text(listing, "/etc/compose/", "external", MODE_PLAIN,
              input_string(source->compose.external));

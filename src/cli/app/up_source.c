@@ -16,6 +16,7 @@
 #include "lib/input/text.h"
 #include "lib/os/os_file.h"
 #include "lib/os/os_process.h"
+#include "services/app/core/compose_list.h"
 
 #define SHIPPED "../share/ppn/recipes"
 #define ENDING  ".yaml"
@@ -226,14 +227,10 @@ static int read_env_files(struct up_source *source, const struct app_env *outer)
 static int read_override(struct up_source *source, const char *path, bool required)
 {
     struct ppn_failure why;
-    if (source->compose_count == APP_COMPOSE_DOCUMENTS_MAX)
-        return up_error(".env", 0, "COMPOSE_FILE can list at most %d files; merge some of them",
-                        APP_COMPOSE_DOCUMENTS_MAX);
     struct up_document *file = &source->compose_files[source->compose_count];
-    const char *cause = app_path_clean(path, file->path);
-    if (cause != NULL || strcmp(file->path, UP_COMPOSE_NAME) == 0)
-        return up_error(".env", 0, "%s %s", path,
-                        cause != NULL ? cause : "must come first in COMPOSE_FILE");
+    (void)ppn_text_copy(file->path, sizeof(file->path), path);
+    if (strcmp(path, UP_COMPOSE_NAME) == 0)
+        return up_error(".env", 0, "%s must come first in COMPOSE_FILE", path);
     if (!up_read_beside(source->compose_files, file->path, &file->text, &why))
         return required || why.code != PPN_ERROR_NOT_FOUND
                    ? up_error_at(source->compose_files, 0, path, why.text)
@@ -254,21 +251,21 @@ static int read_overrides(struct up_source *source, const struct app_env *env)
     static const char *const usual[] = {"compose.override.yml", "compose.override.yaml",
                                         "docker-compose.override.yml",
                                         "docker-compose.override.yaml"};
-    char list[PATH_MAX] = "", first[APP_PATH_MAX + 1], unset[APP_ENV_NAME_SHOWN] = "", *rest = list;
     const char *path = source->compose_files->path, *slash = strrchr(path, '/'),
                *name = slash != NULL ? slash + 1 : path;
-    struct ppn_writer out = ppn_writer(list, sizeof(list) - 1);
+    struct app_compose_list list;
+    struct ppn_failure why;
     int code = CLI_OK;
-    (void)app_env_expand(env, input_string("$COMPOSE_FILE"), &out, unset, NULL);
-    if (out.size > 0) {
-        if (app_path_clean(strsep(&rest, ":;"), first) != NULL || strcmp(first, name) != 0) {
-            (void)up_error(path, 0, "COMPOSE_FILE in .env is not used, because it begins with %s",
-                           list);
-            return CLI_OK;
-        }
-        while (code == CLI_OK && rest != NULL)
-            code = read_override(source, strsep(&rest, ":;"), true);
-    } else if (app_is_among(name,
+    if (!app_compose_list_read(env, source->compose_files->folder[0] != '\0' ? name : NULL, &list,
+                               &why))
+        return up_error(".env", 0, "%s", why.text);
+    for (size_t i = 0; code == CLI_OK && i < list.count; i++)
+        code = read_override(source, list.overrides[i], true);
+    if (list.listed == APP_COMPOSE_UNLISTED) {
+        (void)up_error(path, 0,
+                       "COMPOSE_FILE in .env is not used, because it does not begin with %s", name);
+    } else if (list.listed == APP_COMPOSE_NO_LIST &&
+               app_is_among(name,
                             "compose.yaml compose.yml docker-compose.yaml docker-compose.yml")) {
         for (size_t i = 0;
              code == CLI_OK && source->compose_count == 1 && i < sizeof(usual) / sizeof(usual[0]);
@@ -369,6 +366,7 @@ static int read_compose(struct up_source *source, const char *env_path)
         code = read_recipe(source);
     if (code != CLI_OK)
         return code;
+    recipe->cpus = compose->cpus > recipe->cpus ? compose->cpus : recipe->cpus;
     recipe->web = compose->web;
     recipe->address = compose->address;
     recipe->port_count = compose->port_count;

@@ -28,7 +28,7 @@ struct up_document {
 
 struct up_source {
     struct up_document recipe_file;
-    struct app_recipe recipe;       /* with the ports and the address of the Compose file */
+    struct app_recipe recipe;       /* with the CPUs, ports and address of the Compose file */
     char vm_name[PPN_NAME_MAX + 1]; /* used unless the user chooses a name; "" if none is usable */
     char earlier_vm_name[PPN_NAME_MAX + 1]; /* the name that 0.6.0 gave this Compose project's VM */
     /* The Compose file's absolute path, "-" for standard input, or "" if it was uploaded. */

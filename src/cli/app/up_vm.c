@@ -65,6 +65,10 @@ int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_reque
     (void)json_array_append_new(
         changes, json_sprintf("create the VM from %s%s", cli_text(ask->body, "image"),
                               cli_flag(ask->body, "lan") ? ", with a LAN interface" : ""));
+    if (recipe->cpus > 1)
+        (void)json_array_append_new(
+            changes,
+            json_sprintf("give it %lld CPUs", (long long)cli_number(ask->body, "vcpus", 0)));
     (void)json_array_append_new(changes, json_sprintf("set up %s", recipe->name));
     return code;
 }

@@ -7,6 +7,7 @@
 #include "lib/input/text.h"
 #include "services/app/core/compose.h"
 #include "services/app/core/compose_ignore.h"
+#include "services/app/core/compose_list.h"
 
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 #define HEAD        "name: wiki\nsystem: debian-13\n"
@@ -82,7 +83,8 @@ static const char *summary(void)
         fprintf(out, "%u%s ", compose.ports[i].port, compose.ports[i].udp ? "u" : "");
     fprintf(out, "web=%u %s", compose.web, compose.address);
     for (size_t i = 0; i < compose.file_count; i++)
-        fprintf(out, " %c:%s", "nwoec"[compose.files[i].use], compose.files[i].path);
+        fprintf(out, " %c:%s%s", "nwoecv"[compose.files[i].use], compose.files[i].path,
+                compose.files[i].must_exist ? "!" : "");
     fclose(out);
     return text;
 }
@@ -203,14 +205,14 @@ Test(compose, ports_and_files_of_every_form)
         {"ports: [81:80]\n    profiles: [b]", "81 web=81 https"},
         {"ports: [81:80, 82:9000]\nx-ppn-web: 82", "81 82 web=82 https"},
         {"ports: [81:80]\nx-ppn-web: none", "81 web=0 "},
-        {"volumes: [db:/db, /anonymous, /etc/localtime:/etc/localtime:ro, ~/x:/x, d:/d]\nvolumes: "
+        {"volumes: [db:/db, /anonymous, /etc/localtime:/etc/localtime:ro, ~/x:/x]\nvolumes: "
          "{db: }",
          "web=0 "},
         {"volumes: [./a/:/root, './b.conf:/b:ro,z', '$DATA:/c', .:/app]",
          "web=0  w:a n:b.conf w:my data w:."},
         {"volumes: [./a:/a:ro, {type: bind, source: a, target: /b}, {type: volume, source: v, "
          "target: /v}]\nvolumes: {v: }",
-         "web=0  w:a"},
+         "web=0  w:a!"},
         {"env_file: [a.env, {path: b.env, required: false}]", "web=0  e:a.env o:b.env"},
         {"build: {context: ./app, dockerfile: ../D}", "web=0  c:app n:D"},
         {"build: {additional_contexts: [x=./x, y=docker-image://y]}", "web=0  c:x c:."},
@@ -321,6 +323,193 @@ Test(compose, what_differs_in_a_vm_gets_a_warning)
                    "    ports: [80:80]\n    volumes: [/etc/timezone:/a, /var/run/docker.sock:/b]\n",
                    "") &&
         compose.warning_count == 0);
+}
+
+#define VOLUME(options) SERVICE "    volumes: [vol:/v]\nvolumes:\n  vol: {" options "}\n"
+#define MOUNT(options)  VOLUME("driver_opts: {" options "}")
+
+Test(compose, every_local_path_is_uploaded_or_created)
+{
+    static const char *const cases[][2] = {
+        {MOUNT("type: none, o: bind, device: '${PWD}/papers'"), "w:papers!"},
+        {MOUNT("type: none, o: 'rw,rbind', device: $INSIDE"), "w:in!"},
+        {MOUNT("type: none, o: 'bind,ro', device: $PWD"), "n:.!"},
+        {VOLUME("driver: local, driver_opts: {type: none, o: bind, device: papers}"), "w:papers!"},
+        {VOLUME("driver: local, driver_opts: {type: none, o: bind, device: ~/a}"), "v:root/a!"},
+        {MOUNT("type: none, o: bind, device: /mnt//a/"), "v:mnt/a!"},
+        {SERVICE "    volumes: ['vol:/v:ro', './a:/a']\n"
+                 "volumes: {vol: {driver_opts: {type: none, o: bind, device: $PWD/a}}}",
+         "w:a!"},
+        {SERVICE "    volumes: [./a:/a, {type: bind, source: /a, target: /b}]", "w:a v:a!"},
+        {SERVICE
+         "    volumes: [{type: bind, source: a, target: /a, bind: {create_host_path: true}},"
+         " {type: bind, source: /b, target: /b, bind: {create_host_path: false}},"
+         " {type: bind, source: /run/c, target: /c}]",
+         "w:a"},
+        {SERVICE "    security_opt: ['seccomp:./a.json', seccomp=b, seccomp=unconfined, label=c]",
+         "n:a.json n:b"}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        cr_expect(read_texts(cases[i][0], "INSIDE=${PWD}/in"), "%s", yaml.mistake.why.text);
+        cr_expect_str_eq(summary() + strlen("web=0  "), cases[i][1], "%s gives %s", cases[i][0],
+                         summary());
+    }
+}
+
+Test(compose, what_the_vm_does_not_get_is_named)
+{
+    static const struct wrong cases[] = {
+        {MOUNT("type: none, o: bind, device: /mnt/papers"), 6, "write ${PWD}/papers"},
+        {MOUNT("type: ext4, device: /dev/sdb1"), 6, "does not have your disks"},
+        {MOUNT("type: overlay, o: lowerdir=/a, device: overlay"), 6, "nothing is uploaded"},
+        {VOLUME("driver: rclone"), 6, "the driver rclone"},
+        {SERVICE
+         "    volumes: [{type: bind, source: /b, target: /b, bind: {create_host_path: false}}]",
+         4, "must exist there"},
+        {SERVICE "    runtime: nvidia\n", 4, "the runtime nvidia"},
+        {SERVICE "    logging: {driver: loki}\n", 4, "the driver loki"},
+        {SERVICE "networks: {default: {driver: weave}}\n", 4, "the driver weave"},
+        {SERVICE "    build: {ssh: [default]}\n", 4, "SSH keys"},
+        {SERVICE "    build: {ssh: {default: }}\n", 4, "SSH keys"},
+        {SERVICE "    build: {cache_from: ['type=local,src=c']}\n", 4, "build cache"},
+        {SERVICE "    build: {additional_contexts: {a: 'oci-layout://./a'}}\n", 4, "image layout"},
+        {SERVICE "    develop: {watch: [{path: a, action: rebuild}]}\n", 4, "compose watch"},
+        {SERVICE "    credential_spec: {file: a.json}\n", 4, "Windows"}};
+    for (const struct wrong *one = cases; one < cases + COUNT(cases); one++)
+        cr_expect(read_texts(one->file, "") && warns(one->line, one->words), "%s", one->file);
+    cr_expect(read_texts(MOUNT("type: tmpfs, device: tmpfs"), "") && !warns(6, ""));
+}
+
+Test(compose, what_docker_cannot_start_is_refused)
+{
+    static const struct wrong cases[] = {
+        {MOUNT("type: none, o: bind, device: ./papers"), 6, "${PWD}/NAME"},
+        {MOUNT("type: none, o: bind, device: ./.papers"), 6, "${PWD}/NAME"},
+        {VOLUME("driver: local, driver_opts: {type: none, o: 'bind,ro', device: ./a}"), 6,
+         "${PWD}/NAME"},
+        {MOUNT("type: none, o: bind, device: $PWD/../a"), 6, "outside the folder"},
+        {MOUNT("type: none, o: bind, device: $DATA/a"), 6, "DATA has no value"},
+        {SERVICE "    security_opt: [seccomp=/etc/a.json]\n", 4, "outside the folder"},
+        {SERVICE "    secrets: [k]\nsecrets: {k: {environment: KEY}}\n", 5, "KEY has no value"},
+        {SERVICE "    volumes: [v:/v]\nvolumes: {v: }\n", 4, "a longer name"},
+        {SERVICE "    cpus: 1,5\n", 4, "like 2 or 0.5"},
+        {SERVICE "    cpus: $CPUS\n", 4, "like 2 or 0.5"},
+        {SERVICE "    cpus: 4294967298\n", 4, "that many CPUs"},
+        {SERVICE "    cpus: 2\n    deploy: {resources: {limits: {cpus: 3}}}\n", 5, "remove one"}};
+    expect_mistakes(cases, COUNT(cases));
+    cr_expect(read_texts(SERVICE "    secrets: [k]\nsecrets: {k: {environment: KEY}}\n", "KEY="));
+}
+
+Test(compose, the_largest_cpu_limit_counts)
+{
+    static const struct {
+        const char *lines;
+        unsigned cpus;
+    } cases[] = {{"init: true", 0},
+                 {"cpus: 2", 2},
+                 {"cpus: .5", 1},
+                 {"cpus: '2.0000'", 2},
+                 {"cpus: 2.0001", 3},
+                 {"cpus: ${CPUS:-1.5}", 2},
+                 {"cpus: 3\n    deploy: {resources: {limits: {cpus: '3.0'}}}", 3},
+                 {"deploy: {resources: {limits: {cpus: 2.5}, reservations: {cpus: 8}}}", 3},
+                 {"cpuset: 0-3,11,5", 12},
+                 {"cpus: 4\n  b: {image: b, cpus: 2}\n  c: {image: c, cpus: 9, profiles: [x]}", 4}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char text[256];
+        snprintf(text, sizeof(text), SERVICE "    %s\n", cases[i].lines);
+        cr_expect(read_texts(text, "") && compose.cpus == cases[i].cpus, "%s gives %u: %s", text,
+                  compose.cpus, yaml.mistake.why.text);
+    }
+}
+
+Test(compose, the_servers_that_a_start_needs_are_found)
+{
+    static const char *const cases[][2] = {
+        {MOUNT("type: cifs, o: username=scan, device: //10.99.0.20/scans"), "10.99.0.20:445"},
+        {MOUNT("type: cifs, o: 'addr=10.0.0.2,port=139,vers=4', device: //nas/a"), "10.0.0.2:139"},
+        {MOUNT("type: cifs, device: '\\\\nas\\a'"), "nas:445"},
+        {MOUNT("type: cifs, device: '//anna:secret@nas/a'"), "nas:445"},
+        {MOUNT("type: nfs, o: 'addr=10.0.0.2,nfsvers=4.1', device: ':/a'"), "10.0.0.2:2049"},
+        {MOUNT("type: nfs4, device: '10.0.0.2:/a'"), "10.0.0.2:2049"},
+        {MOUNT("type: nfs, o: 'mountaddr=b,addr=10.0.0.2', device: ':/a'"), "10.0.0.2:0"},
+        {"services: {a: {image: '10.0.0.2:5000/a:1'}, b: {image: '10.0.0.2:5000/b'}}",
+         "10.0.0.2:5000"},
+        {"services: {a: {image: nas.lan/a}, b: {image: 'b/b:1.2'}, c: {image: 'c:1'}}",
+         "nas.lan:443"},
+        {"services: {a: {image: nas.lan/a, build: .}, b: {image: b.lan/b, pull_policy: never}}",
+         ""},
+        {SERVICE "    build: http://anna:secret@10.0.0.2/a.git", "10.0.0.2:80"},
+        {SERVICE "    logging: {driver: syslog, options: {syslog-address: 'tcp://10.0.0.2'}}",
+         "10.0.0.2:514"},
+        {SERVICE "    logging: {driver: syslog, options: {syslog-address: 'udp://10.0.0.2'}}", ""},
+        {SERVICE "    logging: {driver: syslog, options: {syslog-address: 'unix:///dev/log'}}", ""},
+        {SERVICE "volumes: {unused: {driver_opts: {type: cifs, device: //nas/a}}}", ""}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char found[512] = "";
+        cr_expect(read_texts(cases[i][0], "") && compose.server_count <= 1, "%s: %s", cases[i][0],
+                  yaml.mistake.why.text);
+        if (compose.server_count > 0)
+            snprintf(found, sizeof(found), "%.255s:%u", compose.servers->host,
+                     compose.servers->port);
+        cr_expect_str_eq(found, cases[i][1], "%s gives %s", cases[i][0], found);
+    }
+}
+
+/* The overrides of a file, "unlisted", "no list", or the failure. */
+static const char *listed(const char *variables, const char *name)
+{
+    static char text[4096];
+    struct app_compose_list list;
+    struct ppn_failure why;
+    cr_assert(app_env_read(&env, input_string(variables), &(struct app_mistake){}));
+    if (!app_compose_list_read(&env, name, &list, &why))
+        return strcpy(text, why.text);
+    strcpy(text, (const char *[]){"no list", "with", "unlisted"}[list.listed]);
+    for (size_t i = 0; i < list.count; i++)
+        strcat(strcat(text, " "), list.overrides[i]);
+    return text;
+}
+
+Test(compose, no_file_of_the_list_is_left_out)
+{
+    static const char *const cases[][3] = {
+        {"COMPOSE_FILE='a.yml,b.yml'\nCOMPOSE_PATH_SEPARATOR=','", "a.yml", "with b.yml"},
+        {"COMPOSE_FILE='a.yml, b;c,'\nCOMPOSE_PATH_SEPARATOR=,", "a.yml", "with b;c"},
+        {"COMPOSE_FILE=$PWD/a.yml:./x/b;c\nCOMPOSE_PATH_SEPARATOR=", "a.yml", "with x/b c"},
+        {"COMPOSE_FILE=", "a.yml", "no list"},
+        {"COMPOSE_FILE=b.yml:aa.yml", "a.yml", "unlisted"},
+        {"COMPOSE_FILE=/opt/a.yml", "a.yml", "unlisted"},
+        {"COMPOSE_FILE=a.yml", NULL, "with"}};
+    static const char *const refused[][3] = {
+        {"COMPOSE_FILE=a.yml,b.yml", "a.yml", "add the line COMPOSE_PATH_SEPARATOR=,"},
+        {"COMPOSE_FILE=b.yml:a.yml", "a.yml", "b.yml in COMPOSE_FILE comes first"},
+        {"COMPOSE_FILE=x/a.yml:x/b.yml", "a.yml", "has a folder"},
+        {"COMPOSE_FILE=a.yml:b.yml", NULL, "b.yml in COMPOSE_FILE did not come"},
+        {"COMPOSE_FILE=a.yml:../b.yml", "a.yml", "outside the folder"},
+        {"COMPOSE_FILE=a.yml,bb:c\nCOMPOSE_PATH_SEPARATOR=,", "a.yml", "has a colon"},
+        {"COMPOSE_FILE=a.yml:2:3:4:5:6:7:8:9", "a.yml", "at most 8"}};
+    for (size_t i = 0; i < COUNT(cases); i++)
+        cr_expect_str_eq(listed(cases[i][0], cases[i][1]), cases[i][2], "%s", cases[i][0]);
+    for (size_t i = 0; i < COUNT(refused); i++)
+        cr_expect_not_null(strstr(listed(refused[i][0], refused[i][1]), refused[i][2]), "%s",
+                           refused[i][0]);
+}
+
+Test(compose, a_list_is_the_same_with_every_separator)
+{
+    struct ppn_random random;
+    ppn_random_init(&random, 4);
+    for (int round = 0; round < 500; round++) {
+        char separator[4] = "", variables[256], expected[128] = "with";
+        for (uint64_t i = 1 + ppn_random_below(&random, 3); i-- > 0;)
+            separator[i] = ",:;|+ "[ppn_random_below(&random, 6)];
+        sprintf(variables, "COMPOSE_PATH_SEPARATOR='%s'\nCOMPOSE_FILE='a.yml", separator);
+        for (int i = (int)ppn_random_below(&random, APP_COMPOSE_DOCUMENTS_MAX); i > 0; i--) {
+            sprintf(strchr(variables, '\0'), "%s%d.yml", separator, i);
+            sprintf(strchr(expected, '\0'), " %d.yml", i);
+        }
+        cr_assert_str_eq(listed(strcat(variables, "'"), "a.yml"), expected, "%s", variables);
+    }
 }
 
 Test(compose, a_password_that_loses_its_end_is_named_but_not_shown)

@@ -457,6 +457,8 @@ Test(arguments, a_field_stays_a_value)
         {"up", "{'recipe':'compose.yaml','name':'a'}", "invalid"},
         {"up-compose", "{'compose':'a\\nb','env':'KEY=secret','name':'a'}",
          "ppn|up|--json|--env-file=-|--name=a|--|" WEB_UPLOAD_PATH},
+        {"up-compose", "{'compose':'a','outbound':'10.0.0.2:445','name':'a'}",
+         "ppn|up|--json|--outbound=10.0.0.2:445|--name=a|--|" WEB_UPLOAD_PATH},
         {"image-download", "{'url':'/etc/shadow'}", "invalid"},
         {"image-download", "{'url':'file:///etc/shadow'}", "invalid"},
         {"device-add", "{'name':'a','file':'/f'}", "invalid"},

@@ -39,6 +39,20 @@ static void note_external(const struct compose_reading *reading, const yaml_node
                  size - 1, line);
 }
 
+/* A secret or a config can come from a variable, which people often set only in their shell. */
+static void check_variable(const struct compose_reading *reading, const yaml_node_t *definition,
+                           const char *section)
+{
+    char name[COMPOSE_VALUE_MAX];
+    if (app_is_among(section, "configs secrets") &&
+        compose_field(reading, definition, "environment", name).size > 0 &&
+        !app_env_is_set(reading->env, name))
+        (void)app_yaml_fail(
+            reading->yaml, app_yaml_get(reading->yaml, definition, "environment"),
+            "%.60s has no value; put a line %.60s=... into the file .env beside this one", name,
+            name);
+}
+
 const yaml_node_t *compose_refer(const struct compose_reading *reading, const yaml_node_t *node,
                                  const char *section, const char *name)
 {
@@ -56,6 +70,9 @@ const yaml_node_t *compose_refer(const struct compose_reading *reading, const ya
     if (app_is_among(driver, "macvlan ipvlan overlay"))
         compose_warn(reading, definition,
                      "the driver %s does not reach your network from a VM; use \"ports:\"", driver);
+    else if (strcmp(section, "networks") == 0)
+        (void)compose_is_built_in(reading, definition, "driver", "bridge host null");
+    check_variable(reading, definition, section);
     return definition;
 }
 

@@ -41,7 +41,7 @@ static bool skip(struct ppn_slice *rest, const char *start)
 static const struct ppn_slice *value_of(const struct app_env *env, struct ppn_slice name)
 {
     /* These are set in the guest. The working directory there is the Compose file's folder. */
-    static const struct ppn_slice folder = {(const uint8_t *)".", 1};
+    static const struct ppn_slice folder = {(const uint8_t *)APP_ENV_PWD, sizeof(APP_ENV_PWD) - 1};
     static const struct ppn_slice home = {(const uint8_t *)"/root", sizeof("/root") - 1};
     static const struct ppn_slice project = {(const uint8_t *)"compose", sizeof("compose") - 1};
     if (ppn_slice_equal(name, input_string("PWD")))
@@ -55,6 +55,17 @@ static const struct ppn_slice *value_of(const struct app_env *env, struct ppn_sl
     if (env->outer != NULL)
         return value_of(env->outer, name);
     return ppn_slice_equal(name, input_string("COMPOSE_PROJECT_NAME")) ? &project : NULL;
+}
+
+struct ppn_slice app_env_value(const struct app_env *env, const char *name)
+{
+    const struct ppn_slice *value = value_of(env, input_string(name));
+    return value != NULL ? *value : input_string("");
+}
+
+bool app_env_is_set(const struct app_env *env, const char *name)
+{
+    return value_of(env, input_string(name)) != NULL;
 }
 
 static void write_value(const struct expansion *to, struct ppn_slice name)

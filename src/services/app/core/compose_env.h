@@ -14,6 +14,10 @@ enum {
     APP_ENV_NAME_SHOWN = 64
 };
 
+/* The value of $PWD, which is the Compose file's folder. It differs from a plain dot, because Docker
+ * gets an absolute path, and some keys accept no other. */
+#define APP_ENV_PWD "./."
+
 struct app_env {
     const struct app_env *outer; /* for an env_file: the variables before it; the caller sets it */
     struct app_mistake warning;  /* about values that lose a part to an unescaped dollar sign */
@@ -26,6 +30,10 @@ struct app_env {
 
 /* Accepts UTF-8 or UTF-16, with any line endings. An empty file gives no variables. */
 bool app_env_read(struct app_env *env, struct ppn_slice file, struct app_mistake *mistake);
+
+/* The result is empty if the variable is not set. */
+struct ppn_slice app_env_value(const struct app_env *env, const char *name);
+bool app_env_is_set(const struct app_env *env, const char *name);
 
 /* Appends the text with its variables replaced. A variable without a value or a default counts as
  * empty, and its name is written to `unset` if `unset` is still empty. Returns false if a ${ is

@@ -42,7 +42,7 @@ char *compose_text(const struct compose_reading *reading, const yaml_node_t *nod
                             COMPOSE_VALUE_MAX - 1);
     else if (unset[0] != '\0' &&
              app_is_among(what, "ports host_ip published target protocol volumes source env_file "
-                                "context dockerfile file x-ppn-web"))
+                                "context dockerfile file device x-ppn-web"))
         (void)app_yaml_fail(reading->yaml, node,
                             "%s has no value; put a line %s=... into the file .env beside this one",
                             unset, unset);

@@ -66,7 +66,21 @@ void compose_check_schema(const struct compose_reading *reading);
 const yaml_node_t *compose_refer(const struct compose_reading *reading, const yaml_node_t *node,
                                  const char *section, const char *name);
 
-/* These two work on the current service. */
+/* Finds NAME or NAME=VALUE among a mount's options, which are separated by commas. */
+bool compose_mount_option(const char *options, const char *name, struct ppn_slice *value);
+
+/* These two record the server of an SMB or NFS volume, and of a remote build context. */
+void compose_need_share(const struct compose_reading *reading, const yaml_node_t *node,
+                        const char *type, const char *options, char *device);
+void compose_need_context(const struct compose_reading *reading, const yaml_node_t *node,
+                          const char *context);
+
+/* Warns and returns false if the key names a plugin, which is any word outside `built_in`. */
+bool compose_is_built_in(const struct compose_reading *reading, const yaml_node_t *mapping,
+                         const char *key, const char *built_in);
+
+/* These three work on the current service. */
+void compose_read_needs(const struct compose_reading *reading);
 void compose_check_service(struct compose_reading *reading);
 void compose_read_ports(struct compose_reading *reading);
 

@@ -73,23 +73,35 @@ function TextFile({
   );
 }
 
+function ComposeFields({ isNew, bind }: { isNew: boolean; bind: Fields["bind"] }) {
+  return (
+    <>
+      <TextFile what="Compose file" rows={10} hint="The file is passed unchanged to Docker in the VM." {...bind("compose")} />
+      <TextFile
+        what=".env"
+        rows={3}
+        hint="Only needed if your Compose file came with one. Keep both files, because you will need them to change the app later."
+        {...bind("env")}
+      />
+      {isNew && (
+        <TextField
+          label="Outbound rule"
+          placeholder="192.168.1.20:445"
+          hint="Only needed if the project uses a NAS or another server in the office. Enter its address or a range, with an optional port."
+          {...bind("outbound")}
+        />
+      )}
+    </>
+  );
+}
+
 function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe; vm: Vm | undefined; fields: Fields }) {
   const { machines } = usePool();
   const size = (now: number | undefined, least: number) =>
     now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20";
   return (
     <Card title={recipe.title}>
-      {recipe.compose && (
-        <TextFile what="Compose file" rows={10} hint="The file is passed unchanged to Docker in the VM." {...bind("compose")} />
-      )}
-      {recipe.compose && (
-        <TextFile
-          what=".env"
-          rows={3}
-          hint="Only needed if your Compose file came with one. Keep both files, because you will need them to change the app later."
-          {...bind("env")}
-        />
-      )}
+      {recipe.compose && <ComposeFields isNew={!vm} bind={bind} />}
       {askedSettings(recipe).map(({ name, ask, default: usual }) => (
         <TextField
           key={name}

@@ -32,6 +32,8 @@ export interface AppForm {
   settings: Partial<Record<string, string>>;
   compose: string;
   env: string;
+  /** An outbound rule for a new VM. */
+  outbound: string;
 }
 
 export const DEFAULT_APP_FORM: AppForm = {
@@ -45,6 +47,7 @@ export const DEFAULT_APP_FORM: AppForm = {
   settings: {},
   compose: "",
   env: "",
+  outbound: "",
 };
 
 /** The settings that `ppn up` prompts for on a terminal. Secrets are generated in the guest. */
@@ -72,7 +75,8 @@ export function upCommand(recipe: Recipe, form: AppForm): [name: string, fields:
       "up",
       { ...shared, recipe: recipe.name, settings: Object.fromEntries(Object.entries(form.settings).filter(([, value]) => value)) },
     ];
-  const fields = { ...shared, compose: form.compose, env: form.env };
+  const outbound = form.outbound.trim();
+  const fields = { ...shared, compose: form.compose, env: form.env, ...(outbound && { outbound }) };
   if (form.compose.trim() === "") throw new ApiError("invalid", "The Compose file is missing. Choose a file or paste its contents.");
   if (new TextEncoder().encode(JSON.stringify(fields)).length > BODY_MAX)
     throw new ApiError("too_big", "These files are larger than 250 KiB. Check that you have chosen the right ones.");
