@@ -2019,6 +2019,10 @@ paths:
                   jobs: { type: array, items: { $ref: '#/components/schemas/AppJob' } }
                   problems: { type: array, items: { $ref: '#/components/schemas/AppProblem' } }
                   people: { type: array, items: { type: object, required: [id, name], properties: { id: { type: string }, name: { type: string } } } }
+                  teams:
+                    type: array
+                    description: The teams that have the app. With `person`, only that person's teams, without their other members
+                    items: { type: object, required: [id, name, members], properties: { id: { type: string }, name: { type: string }, members: { type: array, items: { type: string } } } }
                   data: { type: string, description: "The app's data folder in the guest, or empty" }
                   outdated: { type: boolean, description: "The app was set up by an older version, and reports no status until it is set up again" }
         default: { $ref: '#/components/responses/Failure' }
@@ -4226,18 +4230,19 @@ paths:
     get:
       operationId: people
       x-from: local
-      summary: Lists people and the VMs that their devices can reach
+      summary: Lists people and teams, and the VMs that they can reach
       responses:
         "200":
-          description: The people, sorted by name
+          description: The people and the teams, sorted by name
           content:
             application/json:
               schema:
                 type: object
-                required: [schema, people]
+                required: [schema, people, teams]
                 properties:
                   schema: { type: integer, enum: [1] }
                   people: { type: array, items: { $ref: '#/components/schemas/Person' } }
+                  teams: { type: array, items: { $ref: '#/components/schemas/Team' } }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: person_add
@@ -4271,6 +4276,40 @@ paths:
       description: The devices are not revoked, because that requires an admin key. `ppn person rm` both removes the person and revokes the devices.
       responses:
         "200": { $ref: '#/components/responses/Person' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/teams:
+    post:
+      operationId: team_add
+      x-from: local
+      summary: Adds a team. The body must include `name`
+      description: Fails with `unsupported` while a machine runs 0.6.0. `GET /v1/people` lists the teams, and a person's `add_teams` adds a member.
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PersonChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Team' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/teams/{team}:
+    parameters:
+      - { name: team, in: path, required: true, schema: { type: string }, description: The team's ID }
+    post:
+      operationId: team_change
+      x-from: local
+      summary: Updates a team. Omitted fields keep their values
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PersonChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Team' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: team_remove
+      x-from: local
+      summary: Removes a team, whose members then lose the access that it gave them
+      responses:
+        "200": { $ref: '#/components/responses/Team' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/conflicts/{id}:
     parameters:
@@ -4315,6 +4354,7 @@ paths:
                         windows: { type: boolean }
                         from_iso: { type: boolean }
                         reachable: { type: boolean, description: "If false, `GET /v1/people` reports a `problem` for this VM" }
+                        teams: { type: array, items: { $ref: '#/components/schemas/Named' }, description: The person's teams that have this VM }
                         operate: { type: boolean }
                         app: { type: string, description: "The name of the VM's recipe, or empty" }
                         app_url: { type: string }
@@ -4649,16 +4689,18 @@ components:
             properties:
               schema: { type: integer, enum: [1] }
               person: { $ref: '#/components/schemas/Person' }
-              removed:
-                type: array
-                description: The access that this request took away. Absent when the person is removed
-                items:
-                  type: object
-                  required: [id, name, access]
-                  properties:
-                    id: { type: string }
-                    name: { type: string }
-                    access: { type: string, enum: [reach, operate], description: "With `operate`, the person can still reach the VM" }
+              removed: { $ref: '#/components/schemas/RemovedAccess' }
+    Team:
+      description: The change has been saved to this node's disk, unless it was a dry run
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [schema, team]
+            properties:
+              schema: { type: integer, enum: [1] }
+              team: { $ref: '#/components/schemas/Team' }
+              removed: { $ref: '#/components/schemas/RemovedAccess' }
     Done:
       description: Done
       content:
@@ -4715,21 +4757,58 @@ components:
   schemas:
     Person:
       type: object
-      required: [id, name, vms, devices]
+      required: [id, name, vms, devices, teams, access]
       properties:
         id: { type: string }
         name: { type: string }
         devices: { type: array, items: { type: string }, description: The names of the person's devices }
-        vms:
+        teams: { type: array, items: { $ref: '#/components/schemas/Named' } }
+        vms: { type: array, items: { $ref: '#/components/schemas/GrantedVm' }, description: The VMs that the person was given directly }
+        access:
           type: array
+          description: All VMs that the person can reach, whether directly or through a team
           items:
             type: object
-            required: [id, name, operate]
+            required: [id, name, operate, direct, teams]
             properties:
               id: { type: string }
               name: { type: string }
               operate: { type: boolean }
               problem: { type: string, description: Why the person's devices cannot currently reach the VM }
+              direct: { type: boolean, description: The VM is also in `vms` }
+              teams: { type: array, items: { $ref: '#/components/schemas/Named' }, description: The person's teams that have this VM }
+    Team:
+      type: object
+      required: [id, name, vms, members]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        vms: { type: array, items: { $ref: '#/components/schemas/GrantedVm' } }
+        members: { type: array, items: { $ref: '#/components/schemas/Named' } }
+    Named:
+      type: object
+      required: [id, name]
+      properties:
+        id: { type: string }
+        name: { type: string }
+    GrantedVm:
+      type: object
+      required: [id, name, operate]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        operate: { type: boolean }
+        problem: { type: string, description: Why people's devices cannot currently reach the VM }
+    RemovedAccess:
+      type: array
+      description: The access that this request took away, apart from any that a team still gives. Absent when the person or team is removed
+      items:
+        type: object
+        required: [id, name, access]
+        properties:
+          id: { type: string }
+          name: { type: string }
+          access: { type: string, enum: [reach, operate], description: "With `operate`, the VM can still be reached" }
     PublicAddress:
       type: object
       required: [schema]
@@ -4929,6 +5008,7 @@ components:
       type: object
       required: [name]
       properties:
+        teams: { type: boolean, description: This `rights` field also accepts the IDs of teams }
         name: { type: string }
         label: { type: string }
         type: { type: string }
@@ -5073,6 +5153,8 @@ components:
         remove_vms: { type: array, maxItems: 64, items: { type: string }, description: VMs that the person can no longer reach or operate. Not allowed together with `vms` }
         add_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to add to `operate`. Not allowed together with `operate` }
         remove_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to remove from `operate`. Not allowed together with `operate` }
+        add_teams: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of teams that the person joins. Not allowed for a team }
+        remove_teams: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of teams that the person leaves. Not allowed for a team }
         dry_run: { type: boolean, description: Returns the result without saving it }
     Error:
       type: object

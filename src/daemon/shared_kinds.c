@@ -38,6 +38,7 @@ static const struct shared_rules automatic = {.automatic = true};
 const struct shared_kind node_shared_kinds[] = {
     /* What owners edit field by field. */
     {PEOPLE_PREFIX, &people_rules},
+    {PEOPLE_TEAM_PREFIX, &people_team_rules},
     {SCHEDULE_SETTING_NAME, &schedule_rules},
     {SCHEDULE_LAST_NAME, &schedule_last_rules},
     {"annotations/", &node_annotations_rules},

@@ -6,6 +6,7 @@
 #     guest_prepare 1G                        # the program "files", and an empty /srv of that size
 #     guest_start                             # its setup, and smbd
 #     people a1 anna b2 ben
+#     PPN_TEAMS='t1 a1 b2' people a1 anna b2 ben
 #     act folder-add '{"name": "payroll", "rights": {"a1": "write"}}'
 #     smb "$(login_of a1)" payroll 'put offer'
 [ "$(id -u)" = 0 ] || { echo "skipped: needs root for namespaces"; exit 77; }

@@ -13,6 +13,7 @@ import {
   fieldsToSend,
   labelOf,
   partOf,
+  grantingTeams,
   permissionsLine,
 } from "../src/screens/app/status.ts";
 import { proposedDisk } from "../src/screens/shared/sizes.ts";
@@ -92,4 +93,11 @@ test("the name is shown where a recipe omits the label", () => {
     ["mon", "mon"],
     ["tue", "Tuesday"],
   ]);
+});
+
+test("a folder names the teams that have it, and a member sees which of theirs do", () => {
+  const teams = ["Sales", "Board", "Office"].map((name) => ({ id: name, name, members: name === "Board" ? [] : [PERSON.id] }));
+  const entry = { kind: "folder", name: "leads", rights: { Sales: "read", Board: "write" }, overrides: { [PERSON.id]: "read" } };
+  assert.equal(permissionsLine(entry, [PERSON], teams), "Read and write: team Board · Read only: team Sales, Jürgen");
+  assert.deepEqual(grantingTeams({ ...FOLDERS, teams }, entry, PERSON.id), ["Sales"]);
 });

@@ -17,7 +17,7 @@ from .recovery import access, alarms, browse, download, fetched, rollback, suspe
 # Each may have status(), a cheap problems(), ACTIONS and COMMANDS. The pool sees only the first three problems.
 MODULES = [alarms, volume, convert, folders, people, address, sizes, versions, recycle, jobs, restore, watch, browse,
            download, rollback, fetched, worker, scanners, scrub, suspensions, access]
-ACTIONS_OF_PEOPLE = {"password-reset"}
+ACTIONS_OF_PEOPLE = {"password-reset", "password-choose"}
 FAILURES = (Refused, OSError, subprocess.SubprocessError)
 
 

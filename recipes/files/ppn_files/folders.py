@@ -6,7 +6,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from . import common, people, quota, recycle, samba, sizes, store
+from . import common, people, quota, recycle, samba, sizes, store, withdrawals
 from .common import DATA, Action, Json, Refused, Request, Status, fact, field
 from .model import MAX_FOLDERS, RIGHTS, Config, Folder, checked_name
 
@@ -22,6 +22,8 @@ def setup() -> None:
     samba.LOCAL_CONF.touch()
     with store.change(rewrite=True) as config:
         config.full_control = full_control == "yes"
+        # A recipe that ignores teams may have run since they were stored. It has counted each membership as ended.
+        withdrawals.drop_former_members(config, store.counters())
         people.set_up_owner(config)
         people.match_homes(config)
     people.set_up_check()
@@ -59,11 +61,11 @@ def set_rights(config: Config, folder: Folder, request: Request) -> None:
     for person, right in rights.items():
         if right == "none":
             folder.rights.pop(person, None)
-        elif person in config.people():
+        elif person in config.people() or person in config.teams:
             folder.rights[person] = right
         else:
-            raise Refused("not_found", "One of these people has no login here. Give them access to this app first.",
-                          "rights")
+            raise Refused("not_found", "One of these people or teams does not have this app. Give them access to it "
+                          "first.", "rights")
 
 
 def apply_quota(config: Config, folder: Folder) -> None:
@@ -78,13 +80,16 @@ def set_quota(config: Config, folder: Folder, request: Request) -> None:
         apply_quota(config, folder)
 
 
-def answer(folder: Folder, verb: str, request: Request) -> Json:
-    """Confirm a change, and point out that a person's permission cannot be lower than everyone's."""
+def answer(config: Config, folder: Folder, verb: str, request: Request) -> Json:
+    """Confirm a change, and point out that a person's permission cannot be lower than everyone's or their teams'."""
     notes = {"none": "", "read": " Everyone can read it.", "write": " Everyone can read and write in it."}
     note = notes[folder.everyone]
     asked = request.fields.get("rights") or {}
     if any(RIGHTS.index(right) < RIGHTS.index(folder.everyone) for right in asked.values()):
         note += " That includes the people you gave less access. To restrict them, lower the permission for everyone."
+    if kept := [config.logins[person].user for person, right in asked.items() if person in config.people()
+                and RIGHTS.index(config.access(folder, person)) > max(map(RIGHTS.index, (right, folder.everyone)))]:
+        note += f" A team still gives more access to {', '.join(kept)}. To end that, take them out of the team."
     if folder.restriction:
         note += " It has reached its size limit, so files cannot be saved in it."
     return {"message": f'The folder "{folder.name}" was {verb}.{note}', "name": folder.name}
@@ -114,7 +119,7 @@ def add(request: Request) -> Json:
         folder = add_to(config, request.text("name"))
         set_rights(config, folder, request)
         set_quota(config, folder, request)
-    return answer(folder, "added", request)
+    return answer(config, folder, "added", request)
 
 
 def change(request: Request) -> Json:
@@ -126,7 +131,7 @@ def change(request: Request) -> Json:
             folder.name = checked_name(name, other_names(config, folder), "new_name")
         set_rights(config, folder, request)
         set_quota(config, folder, request)
-    return answer(folder, "changed", request)
+    return answer(config, folder, "changed", request)
 
 
 def change_quota(request: Request) -> Json:
@@ -164,7 +169,7 @@ def restore(request: Request) -> Json:
         folder.removed, folder.person = 0, ""
         set_rights(config, folder, request)
         apply_quota(config, folder)
-    return answer(folder, "shared again", request)
+    return answer(config, folder, "shared again", request)
 
 
 def delete(request: Request) -> Json:
@@ -190,7 +195,7 @@ def entry(config: Config, folder: Folder, size: int | None) -> Json:
         facts.append(fact("scanners", "Scanners with access", "text", ", ".join(scanners)))
     # "rights" has what the owner granted. "overrides" has what applies instead, wherever the two differ.
     rights = {folder.person: "write"} if folder.person else {
-        person: right for person, right in folder.rights.items() if person in config.logins}
+        key: right for key, right in folder.rights.items() if key in config.logins or key in config.teams}
     overrides = {person: right for person in config.people()
                  if (right := config.access(folder, person)) != rights.get(person, folder.everyone)}
     shared = {"name": folder.name, "everyone": folder.everyone, "rights": rights, "overrides": overrides,
@@ -207,7 +212,7 @@ def forms() -> list[Json]:
     choices = [{"value": right, "label": label} for right, label in zip(RIGHTS, labels)]
     everyone = field("everyone", "Everyone", "choice", choices=choices,
                      help="The minimum access for everyone, including people you add later.")
-    rights = field("rights", "People", "rights", help='The login "owner" can always read and write.')
+    rights = field("rights", "People", "rights", teams=True, help='The login "owner" can always read and write.')
     new_name = field("new_name", "Name")
     limit = field("quota", "Size limit", help='For example 20G, or "none". The recycle bin counts towards it.')
     return [

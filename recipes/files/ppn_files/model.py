@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 """Folders, logins and permissions as plain data. This module performs no I/O.
 
-Permissions refer to a person by id, so a reused user name inherits nothing. A folder keeps its first directory
+Permissions refer to a person or a team by id, so a reused name inherits nothing. A folder keeps its first directory
 permanently, and no other folder gets it. Its versions therefore follow a rename, and a reused folder name shows none of
 them.
 """
@@ -53,15 +53,15 @@ class Folder:
     quota: int = 0  # in bytes, or 0 for none
     restriction: str = ""  # FULL or LOCKED while the folder is over its quota
 
-    def right_of(self, person: str) -> str:
-        """Return what this person, or OWNER, may do here."""
+    def right_of(self, person: str, teams: Iterable[str] = ()) -> str:
+        """Return what this person, who is in these teams, or OWNER, may do here."""
         if self.removed:
             return "none"
         if self.person:
             return "write" if person == self.person else "none"
         if person == OWNER:
             return "write"
-        return max(self.everyone, self.rights.get(person, "none"), key=RIGHTS.index)
+        return max(self.everyone, *(self.rights.get(each, "none") for each in (person, *teams)), key=RIGHTS.index)
 
 
 @dataclasses.dataclass
@@ -75,6 +75,7 @@ class Config:
     full_control: bool = True
     old_scanners: bool = False  # SMB1 and NTLMv1 are accepted
     home_quota: int = 0  # for each personal folder that has no quota of its own
+    teams: dict[str, list[str]] = dataclasses.field(default_factory=dict)  # the members of each team that has this app
 
     def access(self, folder: Folder, login_id: str) -> str:
         """Return the permission that applies to a login. Both Samba and the status use it, so they always agree."""
@@ -83,7 +84,7 @@ class Config:
             return "none"
         if login.scans_to:
             return "write" if login.scans_to == folder.directory else "none"
-        return folder.right_of(login_id)
+        return folder.right_of(login_id, (key for key in folder.rights if login_id in self.teams.get(key, ())))
 
     def people(self) -> list[str]:
         """Return the ids of the logins that belong to people, which excludes the owner's and those of scanners."""

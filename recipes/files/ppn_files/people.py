@@ -11,6 +11,8 @@ from .common import Action, Command, Json, Refused, Request, Status
 from .model import OWNER, RESERVED, Config, Login, free_name, user_name
 
 CHECK_LOGIN = common.STATE / "check-login"  # as smbclient -A reads it
+MIN_PASSWORD_LENGTH = 12
+MAX_PASSWORD_BYTES = 250  # smbpasswd cuts a line at 255
 
 
 def new_password() -> str:
@@ -34,7 +36,11 @@ def match_homes(config: Config) -> None:
 
 
 def take_people(_: list[str]) -> None:
-    """Read lines of ID, TAB and name. These people have logins, and keep them when they are renamed."""
+    """Read lines of ID, TAB and name. These people have logins, and keep them when they are renamed.
+
+    Each line of PPN_TEAMS has the id of a team, and then those of its members.
+    """
+    teams = [line.split() for line in os.environ.get("PPN_TEAMS", "").splitlines() if line.strip()]
     names = dict(line.rstrip("\n").split("\t", 1) for line in sys.stdin if line.strip())
     with store.change() as config:
         taken = [account.pw_name for account in pwd.getpwall()] + [login.user for login in config.logins.values()]
@@ -45,6 +51,7 @@ def take_people(_: list[str]) -> None:
                 taken.append(user_name(name, taken))
                 config.logins[person] = Login(taken[-1], new_password(),
                                               suspended=withdrawals.was_suspended(store.counters(), person))
+        config.teams = {team: members for team, *members in teams}
         match_homes(config)
 
 
@@ -68,16 +75,51 @@ def set_up_check() -> None:
         common.write_file(CHECK_LOGIN, f"username = {common.ACCOUNT}\npassword = {password}\n")
 
 
+def requested_login(config: Config, request: Request) -> Login:
+    """Return the login that the request names. A person can name only their own."""
+    user = request.text("name")
+    own = config.logins.get(request.person)
+    if request.person and (own is None or own.user != user.lower()):
+        raise Refused("denied", "You can only get a new password for your own login.", "name")
+    return config.logins[config.login_named(user)]
+
+
 def reset_password(request: Request) -> Json:
     """Give a login a new password, and end its sessions."""
-    user = request.text("name")
     with store.change() as config:
-        own = config.logins.get(request.person)
-        if request.person and (own is None or own.user != user.lower()):
-            raise Refused("denied", "You can only get a new password for your own login.", "name")
-        login = config.logins[config.login_named(user)]
+        login = requested_login(config, request)
         login.password, login.pending = new_password(), True
-    return {"message": f"{user} has a new password. The old one no longer works."}
+    return {"message": f"{login.user} has a new password. The old one no longer works."}
+
+
+def checked_password(request: Request) -> str:
+    """Return the password in the request, or refuse it. No message quotes it."""
+    password = request.text("password")
+    if not password.isprintable():
+        raise Refused("invalid", "A password cannot contain line breaks or invisible characters. Choose another one.",
+                      "password")
+    if len(password) < MIN_PASSWORD_LENGTH:
+        raise Refused("invalid", f"A password needs at least {MIN_PASSWORD_LENGTH} characters. Choose a longer one.",
+                      "password")
+    if len(password.encode()) > MAX_PASSWORD_BYTES:
+        raise Refused("invalid", f"A password can have at most {MAX_PASSWORD_BYTES} bytes. Choose a shorter one.",
+                      "password")
+    return password
+
+
+def choose_password(request: Request) -> Json:
+    """Set a password that the user has chosen, and end the login's sessions.
+
+    It goes only to Samba, which keeps its hash. From then on it counts as a password that was changed over SMB.
+    """
+    password = checked_password(request)
+    with store.change() as config:
+        login = requested_login(config, request)
+        # Samba gets the stored password again if it loses the account, so that must not be the one that was given up.
+        login.password, login.pending = new_password(), False
+        samba.set_password(login.user, password)
+        samba.disconnect(lambda user, _: user == login.user)
+    return {"message": f"The password of {login.user} was changed. The old one no longer works."}
 
 
 def problems() -> list[Json]:
@@ -97,6 +139,8 @@ def entry(config: Config, login_id: str) -> Json:
     """Describe a login, without its password."""
     login = config.logins[login_id]
     described: Json = {"kind": "login", "name": login.user, "actions": ["password-reset"], "facts": []}
+    if not login.scans_to:
+        described["actions"].append("password-choose")
     described["actions"].append("login-resume" if login.suspended else "login-suspend")
     if login.suspended:
         described["facts"].append(common.fact("suspended", "Suspended", "text", "yes"))
@@ -116,9 +160,15 @@ def status() -> Status:
         "entries": [entry(config, login_id) for login_id in config.logins],
         "actions": [{"name": "password-reset", "label": "New password", "kind": "login", "entry": True, "people": True,
                      "help": "Save open files first. Each device with this login will ask for the new password.",
-                     "fields": []}],
+                     "fields": []},
+                    {"name": "password-choose", "label": "Choose a password", "kind": "login", "entry": True,
+                     "people": True,
+                     "help": "Save open files first. Each device with this login will ask for the new password.",
+                     "fields": [common.field("password", "Password", "secret", required=True,
+                                             help=f"At least {MIN_PASSWORD_LENGTH} characters. Nobody can display it "
+                                                  "later, so make sure that you remember it.")]}],
     }
 
 
-ACTIONS: dict[str, Action] = {"password-reset": reset_password}
+ACTIONS: dict[str, Action] = {"password-reset": reset_password, "password-choose": choose_password}
 COMMANDS: dict[str, Command] = {"people": take_people}

@@ -55,6 +55,7 @@ def read() -> Config:
         state["logins"] = {person: Login(**login) for person, login in state["logins"].items()}
         state["folders"] = [Folder(**folder) for folder in state["folders"]]
     config = Config(**state) if state else first_config()
+    config.teams = common.load("teams").get("members", {})
     add_unknown_directories(config)
     return config
 
@@ -62,6 +63,10 @@ def read() -> Config:
 def write(config: Config) -> None:
     """Store the folders and logins, if they have changed."""
     state: Json = {"format": 1, **dataclasses.asdict(config)}
+    # Teams have a file of their own. 0.6.0 then still applies all other changes, and gives teams no access.
+    if state.pop("teams") != common.load("teams").get("members", {}):
+        common.save("teams", {"members": config.teams})
+
     for item in [state, *state["logins"].values(), *state["folders"]]:
         for key in FORMAT_2_KEYS & item.keys():
             if item[key]:

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: ISC
 """Counts each withdrawal of access, so that it can be repeated on an older disk. This module performs no I/O.
 
-A *grant* is a login, a password, a shared folder, a permission, or the acceptance of old protocols. It gets a counter
-when it is first lowered, and each later change raises that counter. The counter's last digit is the grant's level. The
-pool keeps the highest value of each counter, so a higher value there is a change that this disk has missed.
+A *grant* is a login, a password, a shared folder, a permission, a team membership, or the acceptance of old protocols.
+It gets a counter when it is first lowered, and each later change raises that counter. The counter's last digit is the
+grant's level. The pool keeps the highest value of each counter, so a higher value there is a change that this disk has
+missed.
 
 Invariants:
   1. Counters never raise a grant. Whoever forges them can only lock people out.
@@ -34,6 +35,7 @@ def grants(config: Config, hashes: dict[str, str]) -> Grants:
     for key, login in config.logins.items():
         found[name("login", key)] = SUSPENDED if login.suspended else ACTIVE
         found[name("password", key)] = hashlib.sha256(hashes[login.user].encode()).hexdigest()
+    found |= {name("member", team, person): 1 for team, members in config.teams.items() for person in members}
 
     for folder in config.folders:
         if not folder.person:  # A personal folder follows its login.
@@ -60,12 +62,19 @@ def was_suspended(counters: Counters, person: str) -> bool:
     return counters.get(name("login", person), 0) % STEP == SUSPENDED
 
 
+def drop_former_members(config: Config, counters: Counters) -> None:
+    """End each team membership whose counter says that it has ended."""
+    config.teams = {team: [person for person in members if counters.get(name("member", team, person), 1) % STEP]
+                    for team, members in config.teams.items()}
+
+
 def repeat(config: Config, missed: Counters, new_password: Callable[[], str], now: int) -> list[str]:
     """Lower each grant to the level of its missed counter. Return the users who got a new password."""
     def lowered(level: int, *grant: str) -> int:
         return min(level, missed.get(name(*grant), level) % STEP)
 
     config.old_scanners = bool(lowered(config.old_scanners, "old-protocols"))
+    drop_former_members(config, missed)
     for folder in config.folders:
         if not folder.person:
             folder.everyone = RIGHTS[lowered(RIGHTS.index(folder.everyone), "everyone", folder.directory)]

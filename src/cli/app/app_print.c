@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <stdarg.h>
 
+#include "cli/admin/people_print.h"
 #include "cli/app/app_client.h"
 #include "cli/common/cli_print.h"
 #include "lib/base/json.h"
@@ -64,27 +65,20 @@ static void append(char cell[static CLI_CELL_MAX], const char *separator, const 
         memcpy(cell + CLI_CELL_MAX - sizeof("..."), "...", sizeof("..."));
 }
 
-/* The permission that applies: the app's override, or else the higher of the person's and everyone's. */
-static const char *access_of(const json_t *entry, const char *person)
-{
-    const char *override = cli_text(json_object_get(entry, "overrides"), person);
-    const char *own = cli_text(json_object_get(entry, "rights"), person);
-    const char *everyone = cli_text(entry, "everyone");
-
-    if (override[0] != '\0')
-        return override;
-    return own[0] == '\0' || strcmp(everyone, "write") == 0 ? everyone : own;
-}
-
 static void add_people(struct cli_table *table, const json_t *status, const json_t *entry,
                        const char *right)
 {
     char names[CLI_CELL_MAX] = "";
-    const json_t *person;
+    const json_t *person, *team;
     bool everyone = ppn_json_is(entry, "everyone", right);
 
+    for (size_t i = 0; !everyone && (team = item(status, "teams", i)) != NULL; i++) {
+        if (ppn_json_is(json_object_get(entry, "rights"), cli_text(team, "id"), right))
+            append(names, ",", cli_text(team, "name"));
+    }
     for (size_t i = 0; (person = item(status, "people", i)) != NULL; i++) {
-        if (strcmp(access_of(entry, cli_text(person, "id")), everyone ? "none" : right) == 0)
+        if (strcmp(cli_permission_of(entry, cli_text(person, "id")), everyone ? "none" : right) ==
+            0)
             append(names, ",", cli_text(person, "name"));
     }
 

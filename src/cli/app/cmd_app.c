@@ -16,13 +16,14 @@ static bool yes, waits;
 /* Reads "anna:write,ben:read". */
 static json_t *read_rights(const json_t *status, char *text)
 {
-    json_auto_t *rights = json_object();
+    json_auto_t *rights = json_object(), *known = json_copy(json_object_get(status, "people"));
+    (void)json_array_extend(known, json_object_get(status, "teams"));
     while (text != NULL) {
-        const char *name = cli_person_next(json_object_get(status, "people"), &text, ':');
+        const char *name = cli_person_next(known, &text, ':');
         const char *right = strsep(&text, ",");
         if (right == NULL)
             return NULL;
-        const json_t *person = cli_person_in(json_object_get(status, "people"), name);
+        const json_t *person = cli_person_in(known, name);
         if (person == NULL || !ppn_json_put(rights, cli_text(person, "id"), json_string(right)))
             return NULL;
     }
@@ -53,7 +54,7 @@ static int take_field(struct cli *cli, const json_t *status, const json_t *actio
                 : strcmp(text, "no") == 0 ? json_false()
                                           : NULL;
     } else if (ppn_json_is(field, "type", "rights")) {
-        rule = "a list of people who have this app, like anna:write,ben:read,carl:none";
+        rule = "a list of people or teams who have this app, like anna:write,ben:read,carl:none";
         value = read_rights(status, text);
     } else {
         value = json_string(text);

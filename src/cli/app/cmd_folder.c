@@ -79,14 +79,10 @@ static int put_once(struct cli *cli, json_t *rights, const char *who, const char
 }
 
 /* Splits the lists into one permission per name. A name can contain a comma, so this needs the
- * pool's list of people. */
-static int split_lists(struct cli *cli, json_t *by_name)
+ * pool's people and teams. */
+static int split_lists(struct cli *cli, const json_t *known, json_t *by_name)
 {
     int code = CLI_OK;
-    json_auto_t *answer = json_object_size(typed_rights) > 0
-                              ? cli_call(cli, API_GET, "/v1/people", NULL, NULL, &code)
-                              : NULL;
-
     for (void *at = json_object_iter(typed_rights); code == CLI_OK && at != NULL;
          at = json_object_iter_next(typed_rights, at)) {
         json_t *right = json_object_iter_value(at);
@@ -95,32 +91,58 @@ static int split_lists(struct cli *cli, json_t *by_name)
             return cli_fail(cli, PPN_ERROR_NO_MEMORY, CLI_NO_ADVICE, "out of memory");
 
         for (char *rest = list; code == CLI_OK && rest != NULL;)
-            code = put_once(cli, by_name,
-                            cli_person_next(json_object_get(answer, "people"), &rest, ','),
+            code = put_once(cli, by_name, cli_person_next(known, &rest, ','),
                             json_string_value(right));
         free(list);
     }
     return code;
 }
 
-/* Sets the field "rights", and collects the people who get a permission but cannot reach the app
- * yet. */
+static bool has_app(const json_t *status, const json_t *person)
+{
+    return cli_person_in(json_object_get(status, cli_person_is_team(person) ? "teams" : "people"),
+                         cli_text(person, "id")) != NULL;
+}
+
+static int check_teams(struct cli *cli, const json_t *status)
+{
+    const json_t *offer = ppn_json_item(json_object_get(status, "actions"), "name", "folder-add");
+    if (cli_flag(ppn_json_item(json_object_get(offer, "fields"), "name", "rights"), "teams"))
+        return CLI_OK;
+
+    int code = cli_fail(cli, PPN_ERROR_UNSUPPORTED, CLI_NO_ADVICE,
+                        "the app %s does not support teams yet, so nothing was changed", vm);
+    (void)fprintf(stderr, "To upgrade it and keep its data: ppn up files --name %s\n", vm);
+    return code;
+}
+
+/* Sets the field "rights", and collects the people and teams who get a permission but cannot reach
+ * the app yet. */
 static int find_people(struct cli *cli, const json_t *status, json_t *lacking)
 {
+    int code = CLI_OK;
+    json_auto_t *known =
+        json_object_size(typed_rights) > 0 ? cli_people_and_teams(cli, &code) : NULL;
     json_auto_t *rights = json_object();
     json_auto_t *by_name = json_object();
-    int code = split_lists(cli, by_name);
+    if (code == CLI_OK)
+        code = split_lists(cli, known, by_name);
+
     for (void *at = json_object_iter(by_name); code == CLI_OK && at != NULL;
          at = json_object_iter_next(by_name, at)) {
-        json_auto_t *person = cli_person_find(cli, json_object_iter_key(at), &code);
+        json_auto_t *person = json_deep_copy(cli_person_in(known, json_object_iter_key(at)));
         json_t *right = json_object_iter_value(at);
-        const char *id = cli_text(person, "id");
-        if (person == NULL)
-            return code;
-        if (cli_person_in(json_object_get(status, "people"), id) == NULL &&
-            strcmp(json_string_value(right), "none") != 0)
+        if (person == NULL) {
+            (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE),
+                           "no person or team is called %s, or several are; see {next}",
+                           json_object_iter_key(at));
+            return CLI_NOT_FOUND;
+        }
+        if (cli_person_is_team(person))
+            code = check_teams(cli, status);
+        if (!has_app(status, person) && strcmp(json_string_value(right), "none") != 0)
             (void)json_array_append(lacking, person);
-        (void)json_object_set(rights, id, right);
+        (void)json_object_set(rights, cli_text(person, "id"), right);
         (void)json_object_set(cli->body, "rights", rights);
     }
     return code;
@@ -134,7 +156,7 @@ static int set_vms(struct cli *cli, const json_t *person, const char *added)
     int code = CLI_OK;
     for (size_t i = 0; (one = json_array_get(json_object_get(person, "vms"), i)) != NULL; i++)
         (void)json_array_append(ids, json_object_get(one, "id"));
-    (void)cli_target(target, sizeof(target), "people", cli_text(person, "id"), "");
+    cli_person_target(person, target);
     json_decref(cli_call(cli, API_POST, target, json_pack("{so}", "vms", ids), NULL, &code));
     return code;
 }
@@ -144,7 +166,7 @@ static int give_app(struct cli *cli, const json_t *person)
     int code = set_vms(cli, person, vm);
     for (int i = 0; code == CLI_OK && i < SPREAD_TRIES; i++, (void)sleep(1)) {
         json_auto_t *status = app_get(cli, vm, "/app", &code);
-        if (cli_person_in(json_object_get(status, "people"), cli_text(person, "id")) != NULL)
+        if (has_app(status, person))
             break;
     }
     return code;
@@ -238,9 +260,9 @@ static int take_people(const struct cli_arg *arg)
 #define PEOPLE .take = take_people, .object = &typed_rights, .complete = "/v1/people"
 
 static const struct cli_option options[] = {
-    {"--write PERSON,...", "give these people read and write access", PEOPLE},
-    {"--read PERSON,...", "give these people read-only access", PEOPLE},
-    {"--none PERSON,...", "remove these people's individual permissions", PEOPLE},
+    {"--write PERSON,...", "give these people or teams read and write access", PEOPLE},
+    {"--read PERSON,...", "give these people or teams read-only access", PEOPLE},
+    {"--none PERSON,...", "remove the permissions of these people or teams", PEOPLE},
     {"--everyone RIGHT", "access for everyone who uses the app: none, read or write",
      .key = "everyone", .error = "write none, read or write", .complete = "none read write"},
     {"--quota SIZE", "limit the folder's size, for example to 20G; none removes the limit",

@@ -145,6 +145,14 @@ static json_t *fetch_list(struct cli *cli, const json_t *status, const char *tar
     return json_incref(json_object_get(answer, key));
 }
 
+static json_t *fetch_people_and_teams(struct cli *cli, const json_t *status)
+{
+    json_auto_t *answer = status != NULL ? cli_fetch(cli, "/v1/people") : NULL;
+    json_t *people = json_incref(json_object_get(answer, "people"));
+    (void)json_array_extend(people, json_object_get(answer, "teams"));
+    return people;
+}
+
 json_t *cli_report_collect(struct cli *cli, const char *state_dir)
 {
     struct ppn_instant deadline = ppn_after(os_clock_monotonic(), ppn_seconds(ASKING_S));
@@ -152,7 +160,7 @@ json_t *cli_report_collect(struct cli *cli, const char *state_dir)
     json_auto_t *status = cli_fetch(cli, "/v1/status");
     json_auto_t *nodes = fetch_list(cli, status, "/v1/nodes", "nodes");
     json_auto_t *vms = fetch_list(cli, status, "/v1/vms", "vms");
-    json_auto_t *people = fetch_list(cli, status, "/v1/people", "people");
+    json_auto_t *people = fetch_people_and_teams(cli, status);
     json_auto_t *devices = fetch_list(cli, status, "/v1/devices", "devices");
     json_auto_t *images = fetch_list(cli, status, "/v1/images", "images");
     json_auto_t *trash = fetch_list(cli, status, "/v1/trash", "vms");

@@ -114,12 +114,14 @@ keep_route() {
     ip -4 route | grep -q '^default' || ! find_machine || ip -4 route add default via "$machine" metric 30000 2>/dev/null || :
 }
 
+# The header adds the teams to the list of people. A machine that has no teams ignores it, so one request always gives
+# a consistent list.
 ask_machine() { # PATH [TEXT-TO-POST]
     find_machine || return 1
     if command -v curl >/dev/null; then
-        curl -fs -m 20 --noproxy '*' ${2:+--data-binary "$2"} "http://$machine/$1"
+        curl -fs -m 20 --noproxy '*' -H 'PPN-Teams: yes' ${2:+--data-binary "$2"} "http://$machine/$1"
     else
-        http_proxy='' timeout 20 wget -qO- ${2:+--post-data "$2"} "http://$machine/$1" 2>/dev/null
+        http_proxy='' timeout 20 wget -qO- --header 'PPN-Teams: yes' ${2:+--post-data "$2"} "http://$machine/$1" 2>/dev/null
     fi
 }
 
@@ -560,7 +562,8 @@ refresh_people() {
     [ -s "$recipe/scripts/people" ] && people=$(ask_machine people) || return 0
     [ ! -e "$state/people" ] || [ "$people" != "$(cat "$state/people")" ] || return 0
     rm -f "$state/people"
-    { [ -z "$people" ] || printf '%s\n' "$people"; } | run_script people timeout 600 ||
+    teams=$(lines "$people" | sed -n 's/^team //p')
+    lines "$people" | sed '/^team /d; /^$/d' | run_script people env "PPN_TEAMS=$teams" timeout 600 ||
         { touch /run/ppn-app.people-failed && die "The recipe's people script failed."; }
     rm -f /run/ppn-app.people-failed
     sync

@@ -9,7 +9,7 @@
 #include "services/app/core/answer.h"
 #include "services/app/question.h"
 #include "services/app/update_task.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 
 /* The first line of the output is the data folder. An older runner does not have that command. */
 #define AFTER_DATA(script)                                                                         \
@@ -34,13 +34,37 @@ static json_t *people_json(const struct app_question *question)
     json_t *people = json_array();
     struct person person;
     for (uint32_t cursor = 0; people_next(question->flows->shared, &cursor, &person);) {
-        if (people_list_has(person.vms, &question->vm) &&
+        if (people_may_reach(question->flows->shared, &person, &question->vm) &&
             (question->person == NULL || people_id_parse(question->person) == person.id))
             (void)json_array_append_new(people,
                                         json_pack("{so so}", "id", people_id_json(person.id),
                                                   "name", people_name_json(person.name)));
     }
     return people;
+}
+
+/* Lists the teams that have the app. A person sees only their own, and no other members. */
+static json_t *teams_json(const struct app_question *question)
+{
+    const struct node_shared *shared = question->flows->shared;
+    json_t *teams = json_array();
+    struct person team, person;
+    for (uint32_t cursor = 0; people_next_team(shared, &cursor, &team);) {
+        if (!people_list_has(team.vms, &question->vm))
+            continue;
+
+        json_auto_t *members = json_array();
+        for (uint32_t at = 0; people_next(shared, &at, &person);) {
+            if (people_is_member(&person, team.id) &&
+                (question->person == NULL || people_id_parse(question->person) == person.id))
+                (void)json_array_append_new(members, people_id_json(person.id));
+        }
+        if (question->person == NULL || json_array_size(members) > 0)
+            (void)json_array_append_new(
+                teams, json_pack("{so so sO}", "id", people_id_json(team.id), "name",
+                                 people_name_json(team.name), "members", members));
+    }
+    return teams;
 }
 
 /* Returns the status, filtered to what the caller may see. Returns NULL after answering the request
@@ -61,6 +85,7 @@ static json_t *read_status(const struct app_question *question,
         fail_to_read(question, result, &why);
         return NULL;
     }
+    (void)ppn_json_put(status, "teams", teams_json(question));
     if (question->person != NULL)
         app_status_filter(status, question->person);
     (void)json_object_update_new(status, json_pack("{so ss sb}", "people", people_json(question),

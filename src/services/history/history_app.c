@@ -40,7 +40,8 @@ void history_describe_app_action(const struct node_shared *shared, const json_t 
          at = json_object_iter_next(rights, at)) {
         const char *id = json_object_iter_key(at);
         struct person person;
-        const bool is_known = people_find(shared, people_id_parse(id), &person);
+        const bool is_known = people_find(shared, people_id_parse(id), &person) ||
+                              people_find_team(shared, people_id_parse(id), &person);
         fits = append(entry, is_known ? person.name : id, ppn_json_text(rights, id));
     }
 }

@@ -196,10 +196,12 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
     else if (ppn_begins(pattern, "nodes/") || ppn_begins(pattern, "joins/") ||
              ppn_begins(pattern, "sealing/machines/"))
         name = machine_name(flows, name);
-    else if (ppn_begins(pattern, "people/") &&
-             people_find(flows->shared, people_id_parse(name), &person))
+    else if ((ppn_begins(pattern, "people/") &&
+              people_find(flows->shared, people_id_parse(name), &person)) ||
+             (ppn_begins(pattern, "teams/") &&
+              people_find_team(flows->shared, people_id_parse(name), &person)))
         name = person.name;
-    else if (strcmp(pattern, "people") == 0 ||
+    else if (strcmp(pattern, "people") == 0 || strcmp(pattern, "teams") == 0 ||
              (creates_vm(pattern) && ppn_name_valid(ppn_json_text(body, "name"))))
         name = ppn_json_text(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
@@ -408,6 +410,9 @@ static void describe_success(struct note *note, const json_t *answer)
     else if (ppn_begins(note->pattern, "people"))
         history_text(note->entry.subject, sizeof(note->entry.subject),
                      ppn_json_text(json_object_get(answer, "person"), "name"));
+    else if (ppn_begins(note->pattern, "teams"))
+        history_text(note->entry.subject, sizeof(note->entry.subject),
+                     ppn_json_text(json_object_get(answer, "team"), "name"));
     else if (vm[0] != '\0' && note->entry.subject[0] == '\0')
         history_text(note->entry.subject, sizeof(note->entry.subject), vm);
     else if (node[0] != '\0')

@@ -13,7 +13,7 @@
 #include "lib/os/os_stream.h"
 #include "node/vms/app_counters.h"
 #include "node/vms/directory.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 #include "services/https/authority.h"
 #include "services/https/core/request.h"
 #include "vm/net/vm_nic.h"
@@ -21,7 +21,9 @@
 enum {
     REQUEST_S = 20,
     PAUSE_MS = 1000,
-    LIST_MAX = PEOPLE_MAX * (PEOPLE_ID_DIGITS + PEOPLE_NAME_MAX + 2)
+    LIST_MAX = PEOPLE_MAX * (PEOPLE_ID_DIGITS + PEOPLE_NAME_MAX + 2) +
+               PEOPLE_MAX * PEOPLE_MEMBERSHIPS_MAX * (PEOPLE_ID_DIGITS + 1) +
+               PEOPLE_TEAMS_MAX * (PEOPLE_ID_DIGITS + sizeof("team \n"))
 };
 
 static const char script[] = {
@@ -148,23 +150,52 @@ static enum ppn_error certify(struct https_client *client, struct ppn_failure *f
                          on_certified, client, &client->child, failure);
 }
 
+static void write_people(FILE *list, const struct node_shared *shared,
+                         const struct ppn_request_id *vm)
+{
+    struct person person;
+    for (uint32_t cursor = 0; people_next(shared, &cursor, &person);) {
+        if (people_may_reach(shared, &person, vm))
+            (void)fprintf(list, "%016" PRIx64 "\t%s\n", person.id, person.name);
+    }
+}
+
+static void write_teams(FILE *list, const struct node_shared *shared,
+                        const struct ppn_request_id *vm)
+{
+    struct person team, person;
+    for (uint32_t cursor = 0; people_next_team(shared, &cursor, &team);) {
+        if (!people_list_has(team.vms, vm))
+            continue;
+
+        (void)fprintf(list, "team %016" PRIx64, team.id);
+        for (uint32_t at = 0; people_next(shared, &at, &person);) {
+            if (people_is_member(&person, team.id))
+                (void)fprintf(list, " %016" PRIx64, person.id);
+        }
+        (void)fputc('\n', list);
+    }
+}
+
 /* An app removes the logins of people who are not listed, so a list is either complete or not sent
  * at all. */
 static void send_people(struct https_client *client)
 {
+    static char list[LIST_MAX + 1];
     const struct node_flows *flows = client->guests->flows;
-    char list[LIST_MAX + 1] = "";
-    struct person person;
     struct node_vm vm;
-    size_t size = 0;
-    bool found = find_vm(flows, client->address, &vm);
-    for (uint32_t cursor = 0;
-         found && size <= LIST_MAX && people_next(flows->shared, &cursor, &person);) {
-        if (people_list_has(person.vms, &vm.info.id))
-            size += (size_t)snprintf(list + size, sizeof(list) - size, "%016" PRIx64 "\t%s\n",
-                                     person.id, person.name);
+    FILE *file = find_vm(flows, client->address, &vm) ? fmemopen(list, sizeof(list), "w") : nullptr;
+    bool complete = false;
+    list[0] = '\0';
+    if (file != nullptr) {
+        write_people(file, flows->shared, &vm.info.id);
+        if (client->body.wants_teams)
+            write_teams(file, flows->shared, &vm.info.id);
+        complete = ferror(file) == 0 && ftell(file) <= LIST_MAX;
+        complete = fclose(file) == 0 && complete;
     }
-    if (found && size <= LIST_MAX)
+
+    if (complete)
         answer(client, "200 OK", list, "");
     else
         answer(client, "503 Service Unavailable", "the people of this VM are not known", "\n");

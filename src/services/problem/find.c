@@ -16,7 +16,7 @@
 #include "services/backup/protection/escrow.h"
 #include "services/backup/schedule/schedule.h"
 #include "services/devices/api/device_locks.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 #include "services/failover/route_what_if.h"
 #include "services/https/authority.h"
 #include "services/https/devices.h"
@@ -64,7 +64,7 @@ static void add_locked_devices(const struct node_flows *flows, struct problem_li
         struct problem_subject subject =
             problem_subject(&device.id, sizeof(device.id), device.name);
         if (device.person == 0 || (people_find(flows->shared, device.person, &person) &&
-                                   json_array_size(person.operate) > 0))
+                                   people_may_operate_any(flows->shared, &person)))
             PROBLEM_ADD(list, DEVICE_LOCKED, &subject);
     }
 }

@@ -13,7 +13,7 @@
 #include "node/reach/groups.h"
 #include "node/reach/outbound.h"
 #include "node/reach/transit.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 
 struct reach {
     const struct node_flows *flows;
@@ -61,7 +61,7 @@ static json_t *people_json(struct reach *reach)
         return names;
 
     for (uint32_t cursor = 0; people_next(flows->shared, &cursor, &person);)
-        if (people_list_has(person.vms, &reach->vm->info.id))
+        if (people_may_reach(flows->shared, &person, &reach->vm->info.id))
             append(reach, names, people_name_json(person.name));
     return names;
 }

@@ -1,4 +1,4 @@
-// The owner adds a person and a device, and the browser then acts as that device. This is a step of story.ts.
+// The owner adds a team, a person and a device, and the browser then acts as that device. This is a step of story.ts.
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -50,20 +50,33 @@ export async function actAsPersonDevice(owner: Page, name: string): Promise<void
 
 export async function person(here: Visit, owner: Page): Promise<void> {
   await go(owner, "People");
-  await button(owner, "Add a person").click();
-  await owner.getByRole("dialog").getByLabel("Name").fill(NAME);
+  await button(owner, "Add a team").click();
+  await owner.getByRole("dialog").getByLabel("Name").fill("Sales");
   await owner.getByRole("dialog").getByRole("checkbox", { name: "web" }).check();
   await owner.getByRole("group", { name: "web" }).getByLabel("Can also start and stop it").check();
+  await confirm(owner, "Add the team");
+  await owner.getByText("This team has no members yet.").waitFor();
+  await checkScreen(owner, "team");
+
+  await go(owner, "People");
+  await button(owner, "Add a person").click();
+  await owner.getByRole("dialog").getByLabel("Name").fill(NAME);
+  await owner
+    .getByRole("dialog")
+    .getByRole("checkbox", { name: /^Sales/ })
+    .check();
   await checkScreen(owner, "person-add");
   await confirm(owner, "Add the person");
   await searchPool(owner);
   await openPerson(owner, NAME);
+  await owner.getByText("web (can start and stop it; through the team Sales)").waitFor();
   await actAsPersonDevice(owner, NAME);
   await owner.getByText(`Has the same access as ${NAME}`).waitFor();
   await checkScreen(owner, "people");
 
   const phone = await here.openAsDevice({ viewport: SIZES.phone });
   await phone.getByText(NAME).waitFor();
+  await phone.getByText("You have access through the team Sales.").waitFor();
   assert.equal(await phone.getByRole("navigation").count(), 0);
   await checkScreen(phone, "person-vms");
   await phone.getByRole("link", { name: "Console and power for web" }).click();
@@ -76,8 +89,21 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await confirm(phone, "Cancel");
   assert.equal(await button(phone, "Layout").count(), 0);
 
+  await button(owner, `Change ${NAME}`).click();
+  await owner
+    .getByRole("dialog")
+    .getByRole("checkbox", { name: /^Sales/ })
+    .uncheck();
+  await confirm(owner, "Save");
+  await owner.getByText("Has no access yet").waitFor();
+
   await button(owner, `Remove ${NAME}`).click();
   await confirm(owner, "Remove");
   await phone.close();
   await owner.getByText(NAME).first().waitFor({ state: "detached" });
+
+  await owner.getByRole("link", { name: "Sales" }).click();
+  await button(owner, "Remove Sales").click();
+  await confirm(owner, "Remove");
+  await owner.getByText("Give folders and VMs to a team").waitFor();
 }

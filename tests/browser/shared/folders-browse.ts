@@ -9,7 +9,7 @@ import { link, pictures } from "./folders-tools.ts";
 import { button, confirm, posted, visit } from "../lib/lab.ts";
 import { makeScene } from "../stand-in/scenes.ts";
 import { StandIn } from "../stand-in/stand-in.ts";
-import { go } from "../lib/steps.ts";
+import { go, openPerson } from "../lib/steps.ts";
 
 const OFFER = "Offer <b>for</b> the town hall, 100% final #2.docx";
 /** The browser's clock is fixed, so that "Yesterday" does not depend on when the test runs. */
@@ -127,6 +127,19 @@ async function suspendedPerson(page: Page): Promise<void> {
   await page.getByText("Jürgen is suspended").waitFor({ state: "detached" });
 }
 
+async function chosenPassword(page: Page): Promise<void> {
+  await reopen(page, { status: FOLDERS });
+  await openPerson(page, "Jürgen");
+  await button(page, "Login and password for files").click();
+  await button(page, "Choose a password: jurgen").click();
+  await page.locator("input[type=password]").fill("twelve letters");
+  const sent = page.waitForRequest(/\/app\/password-choose$/);
+  await page.keyboard.press("Enter");
+  assert.deepEqual((await sent).postDataJSON(), { fields: { name: "jurgen", password: "twelve letters" } });
+  await page.locator("input[type=password]").waitFor({ state: "detached" });
+  await page.keyboard.press("Escape");
+}
+
 async function leftSetup(page: Page): Promise<void> {
   await page.route(/\/commands\/up$/, async (route) => {
     if ((route.request().postDataJSON() as { dry_run?: boolean }).dry_run)
@@ -153,6 +166,7 @@ await visit("n1", async (here) => {
   await here.step("an alarm whose steps need the passkey offers it", () => alarmBehindPasskey(page));
   await here.step("without an approval to read, the folders stay and a suspension is shown", () => expiredApproval(page));
   await here.step("People shows who is suspended, and resumes them", () => suspendedPerson(page));
+  await here.step("a password is chosen on a person's screen", () => chosenPassword(page));
   await here.step("a setup reports its error after the owner has left its screen", () => leftSetup(page));
 });
 standIn.close();

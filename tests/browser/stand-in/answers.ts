@@ -380,6 +380,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
         : [],
   }),
   "GET /v1/people": ({ vms }) => ({
+    teams: [],
     people:
       vms.length > 0
         ? [
@@ -387,6 +388,10 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
               id: "5f".repeat(8),
               name: "Jürgen",
               vms: vms.filter(({ app }) => app).map(({ id, name }, index) => ({ id, name, operate: index > 0 })),
+              access: vms
+                .filter(({ app }) => app)
+                .map(({ id, name }, index) => ({ id, name, operate: index > 0, direct: true, teams: [] })),
+              teams: [],
               devices: [],
             },
           ]

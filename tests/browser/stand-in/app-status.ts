@@ -33,7 +33,7 @@ export const FOLDERS: AppStatus = {
     { kind: "folder", name: "Shared", everyone: "write", rights: {}, actions: ["folder-change"] },
     { kind: "folder", name: "payroll", everyone: "none", rights: { [PERSON.id]: "read" }, actions: ["folder-change"] },
     { kind: "home", name: "jurgen", person: PERSON.id },
-    { kind: "login", name: "jurgen", person: PERSON.id, actions: ["password-reset"] },
+    { kind: "login", name: "jurgen", person: PERSON.id, actions: ["password-reset", "password-choose"] },
   ],
   actions: [
     { name: "folder-add", label: "Add a folder", kind: "folder", fields: [NAME, ...ACCESS] },
@@ -43,6 +43,13 @@ export const FOLDERS: AppStatus = {
     { name: "folder-files", label: "List the current files", kind: "version", entry: true },
     { name: "version-files", label: "List the files in a version", kind: "version", entry: true },
     { name: "password-reset", label: "New password", kind: "login", entry: true },
+    {
+      name: "password-choose",
+      label: "Choose a password",
+      kind: "login",
+      entry: true,
+      fields: [{ name: "password", label: "Password", type: "secret", required: true }],
+    },
     { name: "import-usb", label: "Copy from a USB disk", kind: "import", fields: [{ name: "disk", label: "Disk", type: "choice" }] },
     { name: "import-repeat", label: "Copy again", kind: "import", entry: true },
     { name: "import-failures", label: "Skipped files", kind: "import", entry: true },

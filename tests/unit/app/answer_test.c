@@ -143,3 +143,19 @@ Test(answer, a_person_gets_exactly_what_is_hers)
         free(text);
     }
 }
+
+Test(answer, a_person_sees_the_folders_and_permissions_of_only_their_teams)
+{
+    json_auto_t *status = checked(json_pack(
+        "{s[{ss ss s{ss ss} s{ss}} {ss ss s{ss}}] s[{ss}]}", "entries", "kind", "folder", "name",
+        "box", "rights", "sales", "read", "secret", "write", "overrides", "anna", "read", "kind",
+        "folder", "name", "secret", "rights", "secret", "write", "teams", "id", "secret"));
+    cr_assert_null(json_object_get(status, "teams"), "a guest cannot name teams");
+
+    json_object_set_new(status, "teams", json_pack("[{ss}]", "id", "sales"));
+    app_status_filter(status, "anna");
+    const json_t *entries = json_object_get(status, "entries");
+    json_auto_t *rights = json_pack("{ss}", "sales", "read");
+    cr_assert_eq(json_array_size(entries), 1);
+    cr_assert(json_equal(json_object_get(json_array_get(entries, 0), "rights"), rights));
+}

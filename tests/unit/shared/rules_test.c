@@ -53,7 +53,8 @@ static struct shared_version without_history(const char *value, struct shared_do
     return (struct shared_version){parse(value), shared_history_read(NULL, &dot)};
 }
 
-#define PERSON "{'name':'anna','vms':['a','b'],'operate':['a']}"
+#define PERSON "{'name':'anna','vms':['a','b'],'operate':['a'],'teams':['s']}"
+#define TEAM   "{'name':'sales','vms':['a','b'],'operate':['a']}"
 #define SCHEDULE                                                                                   \
     "{'version':1,'place':'nas','other_place':'','since_unix_ms':1,'second_place':'',"             \
     "'every':'day','at':'02:00','keep':'7d','waiting':null}"
@@ -76,6 +77,9 @@ static const struct example {
     {"person/1", PERSON, NULL, "{'name':'A'}", NULL, "[]"},
     {"person/1", PERSON, "{'name':'A'}", NULL, NULL, "[]"},
     {"person/1", PERSON, NULL, NULL, NULL, NULL},
+    {"person/1", PERSON, "{'teams':[]}", "{'teams':['s','t']}", "{'teams':['t']}", NULL},
+    {"team/1", TEAM, "{'vms':['a']}", "{'name':'S'}", "{'name':'S','vms':['a']}", NULL},
+    {"team/1", TEAM, NULL, "{'vms':['a','b','c']}", NULL, "[]"},
     {"backup-schedule", SCHEDULE, "{'keep':'all'}", "{'at':'04:00'}", "{'keep':'all','at':'04:00'}",
      NULL},
     {"backup-schedule", SCHEDULE, "{'keep':'2d'}", "{'every':'week'}",

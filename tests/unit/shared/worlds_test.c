@@ -58,7 +58,7 @@ static json_t *with_field(const json_t *value, uint32_t field, uint32_t number)
         if (i == field ? number : read_field(value, i))
             json_array_append_new(vms, json_sprintf("%c", 'a' + i));
     }
-    return json_pack("{ss so s[]}", "name", "anna", "vms", vms, "operate");
+    return json_pack("{ss so s[] s[]}", "name", "anna", "vms", vms, "operate", "teams");
 }
 
 static struct shared_dot next_dot(uint32_t machine, uint64_t after)

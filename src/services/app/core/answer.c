@@ -36,7 +36,7 @@ static const struct key
     choice_keys[] = {MUST("value", TEXT), MAY("label", TEXT), {0}},
     field_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("type", WORD), MAY("required", FLAG),
                     MAY("help", TEXT), MAY("default", SCALAR), LIST("choices", choice_keys),
-                    ADDED("choose", FLAG), {0}},
+                    ADDED("choose", FLAG), ADDED("teams", FLAG), {0}},
     action_keys[] = {MUST("name", WORD), MAY("label", TEXT), MAY("help", TEXT), MAY("kind", WORD),
                      MAY("entry", FLAG), MAY("danger", FLAG), MAY("people", FLAG),
                      LIST("fields", field_keys), {0}},
@@ -209,14 +209,27 @@ static bool grants(const char *right)
     return strcmp(right, "read") == 0 || strcmp(right, "write") == 0;
 }
 
+static json_t *own_rights(const json_t *rights, const char *person, const json_t *teams)
+{
+    json_t *own = json_pack("{sO*}", person, json_object_get(rights, person));
+    for (size_t i = 0; i < json_array_size(teams); i++) {
+        const char *team = ppn_json_text(json_array_get(teams, i), "id");
+        (void)json_object_set(own, team, json_object_get(rights, team));
+    }
+    return own;
+}
+
 /* Returns false if the person may not see the entry. The keys of `allowed` are the actions that
  * they may use. */
-static bool filter_entry(json_t *entry, const char *person, const json_t *allowed)
+static bool filter_entry(json_t *entry, const char *person, const json_t *teams,
+                         const json_t *allowed)
 {
     json_t *rights = json_object_get(entry, "rights"), *actions = json_object_get(entry, "actions");
+    const json_t *overrides = json_object_get(entry, "overrides");
     bool own = ppn_json_is(entry, "person", person);
     if (ppn_json_is(entry, "kind", "removed") ||
-        !(own || grants(ppn_json_text(rights, person)) || grants(ppn_json_text(entry, "everyone"))))
+        !(own || grants(ppn_json_text(rights, person)) ||
+          grants(ppn_json_text(entry, "everyone")) || grants(ppn_json_text(overrides, person))))
         return false;
     if (!own)
         (void)json_object_del(entry, "person");
@@ -225,13 +238,11 @@ static bool filter_entry(json_t *entry, const char *person, const json_t *allowe
             (void)json_array_remove(actions, i);
     }
 
-    const json_t *overrides = json_object_get(entry, "overrides");
     if (overrides != NULL &&
         !ppn_json_put(entry, "overrides",
                       json_pack("{sO*}", person, json_object_get(overrides, person))))
         return false;
-    return ppn_json_put(entry, "rights",
-                        json_pack("{sO*}", person, json_object_get(rights, person)));
+    return ppn_json_put(entry, "rights", own_rights(rights, person, teams));
 }
 
 void app_status_filter(json_t *status, const char *person)
@@ -246,7 +257,8 @@ void app_status_filter(json_t *status, const char *person)
             (void)json_array_remove(actions, i);
     }
     for (size_t i = json_array_size(entries); i-- > 0;) {
-        if (!filter_entry(json_array_get(entries, i), person, allowed))
+        if (!filter_entry(json_array_get(entries, i), person, json_object_get(status, "teams"),
+                          allowed))
             (void)json_array_remove(entries, i);
     }
     (void)json_array_clear(json_object_get(status, "jobs"));

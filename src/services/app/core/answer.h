@@ -25,7 +25,8 @@ bool app_word_valid(const char *text);
 json_t *app_status_read(struct ppn_slice text, struct ppn_failure *why);
 json_t *app_result_read(struct ppn_slice text, struct ppn_failure *why);
 
-/* Removes everything from a checked status that is not meant for the person with this id. */
+/* Removes everything from a checked status that is not meant for the person with this id. The
+ * permissions of the teams in the status's "teams" stay, so that list must have only the person's. */
 void app_status_filter(json_t *status, const char *person);
 /* Whether the status offers the action. If the action applies to an entry, the status must offer it
  * for the entry that `fields` name. */

@@ -77,15 +77,28 @@ static json_t *vms_json(const struct node_flows *flows)
     return inventory.vms;
 }
 
+static json_t *person_json(const struct person *person)
+{
+    return json_pack("{so ss sO* sO* sO*}", "id", people_id_json(person->id), "name", person->name,
+                     "vms", person->vms, "operate", person->operate, "teams", person->teams);
+}
+
 static json_t *people_json(const struct node_flows *flows)
 {
     json_t *people = json_array();
     struct person person;
     for (uint32_t cursor = 0; people_next(flows->shared, &cursor, &person);)
-        (void)json_array_append_new(
-            people, json_pack("{so ss sO* sO*}", "id", people_id_json(person.id), "name",
-                              person.name, "vms", person.vms, "operate", person.operate));
+        (void)json_array_append_new(people, person_json(&person));
     return people;
+}
+
+static json_t *teams_json(const struct node_flows *flows)
+{
+    json_t *teams = json_array();
+    struct person team;
+    for (uint32_t cursor = 0; people_next_team(flows->shared, &cursor, &team);)
+        (void)json_array_append_new(teams, person_json(&team));
+    return teams;
 }
 
 static json_t *active_devices_json(const struct node_pool *pool)
@@ -167,6 +180,7 @@ static json_t *collect(const struct node_flows *flows)
         {"time_zone", json_string(node_zone_name(flows))},
         {"vms", vms_json(flows)},
         {"people", people_json(flows)},
+        {"teams", teams_json(flows)},
         {"active_devices", active_devices_json(flows->pool)},
         {"vpn", vpn},
         {"https", json_boolean(https_is_on(flows))},

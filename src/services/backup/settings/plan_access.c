@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Plans the settings that decide who can reach the pool: people, HTTPS, the VPN and devices. */
+/* Plans the settings that decide who can reach the pool: teams, people, HTTPS, the VPN and devices. */
 
 #include <stdio.h>
 
@@ -9,7 +9,7 @@
 #include "services/devices/people/people.h"
 #include "services/https/authority.h"
 
-/* ---- people ---- */
+/* ---- people and teams ---- */
 
 static bool is_name_taken(const json_t *people, const wchar_t *key)
 {
@@ -37,32 +37,75 @@ static json_t *old_vms(const struct plan *plan, const json_t *ids)
     return kept;
 }
 
-/* A person keeps their ID, because apps and devices refer to it. */
-static void add_person(const struct plan *plan, const json_t *entry)
+/* Keeps the IDs of teams that are not restored too, so that restoring one later brings back its
+ * members. */
+static json_t *old_teams(const json_t *ids)
+{
+    json_t *kept = json_array();
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        json_t *id = json_array_get(ids, i);
+        if (json_is_string(id) && people_id_parse(json_string_value(id)) != 0)
+            (void)json_array_append(kept, id);
+    }
+    return kept;
+}
+
+/* Returns the item if it is ready. A person or a team keeps its ID, because apps, devices and
+ * members refer to it. */
+static json_t *add_person_or_team(const struct plan *plan, const json_t *entry, bool is_team)
 {
     const json_t *people = json_object_get(plan->current, "people");
-    const char *id = ppn_json_text(entry, "id");
+    const json_t *teams = json_object_get(plan->current, "teams"),
+                 *known = is_team ? teams : people;
+    const char *id = ppn_json_text(entry, "id"),
+               *prefix = is_team ? PEOPLE_TEAM_PREFIX : PEOPLE_PREFIX;
+    const size_t limit = is_team ? PEOPLE_TEAMS_MAX : PEOPLE_MAX;
     wchar_t key[PEOPLE_NAME_MAX + 1];
     struct person person;
-    if (!people_read(people_id_parse(id), entry, &person))
-        return;
+    json_auto_t *name =
+        people_read(people_id_parse(id), entry, &person) ? people_name_json(person.name) : NULL;
+    if (name == NULL)
+        return NULL;
 
-    json_auto_t *name = people_name_json(person.name);
-    json_t *item =
-        name != NULL ? plan_add(plan, "person", "Person", json_string_value(name)) : NULL;
-    if (ppn_json_item(people, "id", id) != NULL || plan_was_removed(plan, item, PEOPLE_PREFIX, id))
-        return;
+    json_t *item = plan_add(plan, is_team ? "team" : "person", is_team ? "Team" : "Person",
+                            json_string_value(name));
+    if (ppn_json_item(known, "id", id) != NULL || plan_was_removed(plan, item, prefix, id))
+        return NULL;
 
-    if (!people_name_key(person.name, key) || is_name_taken(people, key))
+    if (!people_name_key(person.name, key) || is_name_taken(people, key) ||
+        is_name_taken(teams, key))
         plan_unavailable(item, PPN_NEXT(LIST_PEOPLE),
                          "The name is already in use, or is not valid. See {next}.");
-    else if (json_array_size(people) >= PEOPLE_MAX)
-        plan_unavailable(item, PLAN_NO_ADVICE, "A pool can have at most %d people.", PEOPLE_MAX);
+    else if (json_array_size(known) >= limit)
+        plan_unavailable(item, PLAN_NO_ADVICE, "A pool can have at most %zu %s.", limit,
+                         is_team ? "teams" : "people");
     else
         plan_ready(plan, item,
-                   json_pack("[{ss ss+ sb s{ss so so}}]", "do", "set", "name", PEOPLE_PREFIX, id,
+                   json_pack("[{ss ss+ sb s{ss so so so*}}]", "do", "set", "name", prefix, id,
                              "public", true, "value", "name", person.name, "vms",
-                             old_vms(plan, person.vms), "operate", old_vms(plan, person.operate)));
+                             old_vms(plan, person.vms), "operate", old_vms(plan, person.operate),
+                             "teams", is_team ? NULL : old_teams(person.teams)));
+    return plan_is(item, "ready") ? item : NULL;
+}
+
+static void add_team(const struct plan *plan, const json_t *entry)
+{
+    (void)add_person_or_team(plan, entry, true);
+}
+
+/* The owner reviews the plan, so it names each team that would give the person access. */
+static void add_person(const struct plan *plan, const json_t *entry)
+{
+    const json_t *teams = json_object_get(entry, "teams");
+    json_t *item = add_person_or_team(plan, entry, false);
+    for (size_t i = 0; item != NULL && i < json_array_size(teams); i++) {
+        const char *id = json_string_value(json_array_get(teams, i));
+        const json_t *team = id != NULL ? plan_find(plan->current, "teams", "id", id) : NULL;
+        if (team == NULL && id != NULL)
+            team = plan_find(plan->old, "teams", "id", id);
+        if (team != NULL)
+            plan_note(item, PLAN_NO_ADVICE, "In the team %s.", ppn_json_text(team, "name"));
+    }
 }
 
 /* ---- keys ---- */
@@ -259,6 +302,7 @@ static void add_device(const struct plan *plan, const json_t *device)
 
 void plan_access(const struct plan *plan)
 {
+    plan_each(plan, "teams", add_team);
     plan_each(plan, "people", add_person);
 
     if (plan_flag(plan->old, "https"))

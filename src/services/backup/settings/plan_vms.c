@@ -128,21 +128,22 @@ static json_t *with_new_id(const json_t *ids, const struct match *vm)
     return result;
 }
 
-/* Replaces the old VM's ID in each restored person. Access that the owner has withdrawn since an
- * earlier restore therefore stays withdrawn. */
-static void add_users(const struct plan *plan, const struct match *vm)
+/* Adds the steps that replace the old VM's ID in each restored person or team. Access that the owner
+ * has withdrawn since an earlier restore therefore stays withdrawn. `list` is also the route's name.
+ * Returns whether any of them had the VM. */
+static bool add_grants(const struct plan *plan, const struct match *vm, const char *list,
+                       const char *kind, json_t *steps)
 {
-    const json_t *people = json_object_get(plan->old, "people");
+    const json_t *people = json_object_get(plan->old, list);
     const char *old_id = ppn_json_text(vm->old, "id");
-    json_auto_t *steps = json_array();
     bool had_users = false;
 
     for (size_t i = 0; i < json_array_size(people) && i < PEOPLE_MAX; i++) {
         const json_t *old = json_array_get(people, i);
         const char *id = ppn_json_text(old, "id");
-        const json_t *person = plan_find(plan->current, "people", "id", id);
+        const json_t *person = plan_find(plan->current, list, "id", id);
         if (!ppn_json_has(json_object_get(old, "vms"), old_id) ||
-            !plan_provides(plan, "person", ppn_json_text(old, "name")) || people_id_parse(id) == 0)
+            !plan_provides(plan, kind, ppn_json_text(old, "name")) || people_id_parse(id) == 0)
             continue;
 
         had_users = true;
@@ -153,8 +154,16 @@ static void add_users(const struct plan *plan, const struct match *vm)
         json_t *body = json_pack("{ss so so}", "name", ppn_json_text(person, "name"), "vms",
                                  with_new_id(json_object_get(person, "vms"), vm), "operate",
                                  with_new_id(json_object_get(person, "operate"), vm));
-        (void)json_array_append_new(steps, plan_call("POST", body, "/v1/people/%s", id));
+        (void)json_array_append_new(steps, plan_call("POST", body, "/v1/%s/%s", list, id));
     }
+    return had_users;
+}
+
+static void add_users(const struct plan *plan, const struct match *vm)
+{
+    json_auto_t *steps = json_array();
+    bool had_users = add_grants(plan, vm, "teams", "team", steps);
+    had_users |= add_grants(plan, vm, "people", "person", steps);
 
     json_t *item = had_users ? plan_add(plan, "access", "Access to", vm->name) : NULL;
     size_t count = json_array_size(steps);

@@ -12,7 +12,8 @@
 #include "node/api/vm_view.h"
 #include "node/vms/directory.h"
 #include "services/devices/api/device_locks.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
+#include "services/devices/people/view.h"
 #include "services/https/authority.h"
 #include "vm/json/vm_json.h"
 
@@ -58,7 +59,7 @@ bool node_allows_person(void *context, const struct api_request *request)
     if (personal && (whose == NULL || people_id_parse(whose) != person.id))
         return false;
     return !locked && ppn_request_id_parse(api_request_segment(request, 0), &id) == PPN_OK &&
-           people_list_has(personal ? person.vms : person.operate, &id) &&
+           (personal ? people_may_reach : people_may_operate)(flows->shared, &person, &id) &&
            node_vm_by_id(flows->directory, &id, &vm) == PPN_OK;
 }
 
@@ -121,16 +122,22 @@ static void run(const struct node_call *call)
                        "only a person's device can request this; see {next}");
         return;
     }
+    json_auto_t *ids = people_reachable(flows->shared, &person);
     json_t *vms = json_array();
-    for (size_t i = 0; people_list_at(person.vms, i, &id); i++) {
-        if (node_vm_by_id(flows->directory, &id, &vm) == PPN_OK)
-            (void)json_array_append_new(
-                vms, vm_json(flows, &vm, !locked && people_list_has(person.operate, &id)));
+    for (size_t i = 0; people_list_at(ids, i, &id); i++) {
+        if (node_vm_by_id(flows->directory, &id, &vm) != PPN_OK)
+            continue;
+
+        json_t *item =
+            vm_json(flows, &vm, !locked && people_may_operate(flows->shared, &person, &id));
+        (void)ppn_json_put(item, "teams", people_view_teams(flows, &person, &id));
+        (void)json_array_append_new(vms, item);
     }
-    api_reply_json(call->request, json_pack("{so so sb sb so}", "id", people_id_json(person.id),
-                                            "name", people_name_json(person.name), "locked",
-                                            locked && json_array_size(person.operate) > 0, "https",
-                                            https_authority(flows) != NULL, "vms", vms));
+    api_reply_json(call->request,
+                   json_pack("{so so sb sb so}", "id", people_id_json(person.id), "name",
+                             people_name_json(person.name), "locked",
+                             locked && people_may_operate_any(flows->shared, &person), "https",
+                             https_authority(flows) != NULL, "vms", vms));
 }
 
 const struct node_action node_action_me = {.no_vm = true, .run = run};

@@ -23,7 +23,7 @@
 #include "services/devices/api/action_me.h"
 #include "services/devices/api/device_locks.h"
 #include "services/devices/passkey/passkey.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 #include "services/https/authority.h"
 #include "services/https/devices.h"
 #include "services/https/https.h"
@@ -71,7 +71,7 @@ static const char *right_of(const struct node_flows *flows, const struct node_de
     if (!people_find(flows->shared, device->person, &person))
         return NULL;
     (void)snprintf(id + VERSION_AT, PPN_HEX_MAX - VERSION_AT, "%016" PRIx64,
-                   2 * person.revision + locked);
+                   2 * people_access_revision(flows->shared, &person) + locked);
     return "person";
 }
 

@@ -98,17 +98,20 @@ bool people_read(uint64_t id, const json_t *value, struct person *person)
     *person = (struct person){.id = id,
                               .name = json_string_value(json_object_get(value, "name")),
                               .vms = json_object_get(value, "vms"),
-                              .operate = json_object_get(value, "operate")};
+                              .operate = json_object_get(value, "operate"),
+                              .teams = json_object_get(value, "teams")};
     return id != 0 && person->name != NULL && people_name_valid(person->name) &&
            json_array_size(person->vms) <= PEOPLE_VMS_MAX &&
-           json_array_size(person->operate) <= PEOPLE_VMS_MAX;
+           json_array_size(person->operate) <= PEOPLE_VMS_MAX &&
+           json_array_size(person->teams) <= PEOPLE_MEMBERSHIPS_MAX;
 }
 
-bool people_next(const struct node_shared *shared, uint32_t *cursor, struct person *person)
+static bool next(const struct node_shared *shared, const char *prefix, uint32_t *cursor,
+                 struct person *person)
 {
     struct node_shared_entry entry;
-    while (node_shared_next(shared, PEOPLE_PREFIX, cursor, &entry)) {
-        if (people_read(people_id_parse(entry.name + strlen(PEOPLE_PREFIX)), entry.value, person)) {
+    while (node_shared_next(shared, prefix, cursor, &entry)) {
+        if (people_read(people_id_parse(entry.name + strlen(prefix)), entry.value, person)) {
             person->revision = entry.revision;
             return true;
         }
@@ -116,10 +119,34 @@ bool people_next(const struct node_shared *shared, uint32_t *cursor, struct pers
     return false;
 }
 
+bool people_next(const struct node_shared *shared, uint32_t *cursor, struct person *person)
+{
+    return next(shared, PEOPLE_PREFIX, cursor, person);
+}
+
+bool people_next_team(const struct node_shared *shared, uint32_t *cursor, struct person *team)
+{
+    if (!next(shared, PEOPLE_TEAM_PREFIX, cursor, team))
+        return false;
+
+    team->is_team = true;
+    team->teams = nullptr;
+    return true;
+}
+
 bool people_find(const struct node_shared *shared, uint64_t id, struct person *person)
 {
     for (uint32_t cursor = 0; id != 0 && people_next(shared, &cursor, person);) {
         if (person->id == id)
+            return true;
+    }
+    return false;
+}
+
+bool people_find_team(const struct node_shared *shared, uint64_t id, struct person *team)
+{
+    for (uint32_t cursor = 0; id != 0 && people_next_team(shared, &cursor, team);) {
+        if (team->id == id)
             return true;
     }
     return false;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: ISC
-/* How concurrent changes of a person are merged. Whatever grants less access wins. */
+/* How concurrent changes of a person or a team are merged. Whatever grants less access wins. */
 
 #include "lib/base/json.h"
 #include "pool/shared/shared_rules.h"
 #include "services/devices/people/people.h"
 
 #define ACCESS "access to VMs"
+#define TEAMS  "teams"
 
 /* A person cannot have more VMs than the limit, or operate one that they cannot reach. */
 static const char *repair(json_t *person)
@@ -22,12 +23,32 @@ static const char *repair(json_t *person)
     return json_array_size(vms) + json_array_size(operate) < before ? ACCESS : NULL;
 }
 
+static const char *repair_person(json_t *person)
+{
+    json_t *teams = json_object_get(person, "teams");
+    const char *changed = repair(person);
+    while (json_array_remove(teams, PEOPLE_MEMBERSHIPS_MAX) == 0)
+        changed = TEAMS;
+    return changed;
+}
+
 const struct shared_rules people_rules = {
+    .fields = (const struct shared_field[]){{.key = "name", .title = "name"},
+                                            {.key = "vms", .title = ACCESS, .set = true},
+                                            {.key = "operate", .title = ACCESS, .set = true},
+                                            {.key = "teams", .title = TEAMS, .set = true},
+                                            {}},
+    .removal = SHARED_REMOVAL_IS_FINAL,
+    .repair = repair_person,
+    .title = "the person",
+    .title_key = "name"};
+
+const struct shared_rules people_team_rules = {
     .fields = (const struct shared_field[]){{.key = "name", .title = "name"},
                                             {.key = "vms", .title = ACCESS, .set = true},
                                             {.key = "operate", .title = ACCESS, .set = true},
                                             {}},
     .removal = SHARED_REMOVAL_IS_FINAL,
     .repair = repair,
-    .title = "the person",
+    .title = "the team",
     .title_key = "name"};

@@ -9,7 +9,7 @@
 #include "node/pool/shared_settings.h"
 #include "node/reach/names.h"
 #include "node/reach/transit.h"
-#include "services/devices/people/people.h"
+#include "services/devices/people/access.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 
@@ -32,7 +32,7 @@ struct people_reach {
 struct search {
     struct {
         struct vm_block addresses;
-        const json_t *vms;
+        json_t *vms;
     } devices[VM_DEVICES_MAX];
     uint32_t device_count;
     struct vm_pair grants[VM_GRANTS_MAX];
@@ -80,10 +80,12 @@ static void update_grants(struct people_reach *reach)
         if (!people_find(flows->shared, device.person, &person))
             continue;
         search.devices[search.device_count].addresses = block_of(device.guests4, device.guests6);
-        search.devices[search.device_count++].vms = person.vms;
+        search.devices[search.device_count++].vms = people_reachable(flows->shared, &person);
     }
     if (search.device_count > 0)
         node_transit_vms(flows->pool, flows->directory, grant, &search);
+    for (uint32_t i = 0; i < search.device_count; i++)
+        json_decref(search.devices[i].vms);
     if (search.full && !reach->full)
         ppn_log(
             PPN_LOG_WARN, "people",
@@ -99,7 +101,8 @@ static bool shows(const void *context, const struct ppn_request_id *vm)
 {
     const struct dns_server *server = context;
     struct person person;
-    return people_find(server->shared, server->person, &person) && people_list_has(person.vms, vm);
+    return people_find(server->shared, server->person, &person) &&
+           people_may_reach(server->shared, &person, vm);
 }
 
 static void update_servers(struct people_reach *reach)

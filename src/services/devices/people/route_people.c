@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* /v1/people: lists, adds, changes and removes people. Their devices are in the log, which ppn signs. */
+/* /v1/people and /v1/teams: lists, adds, changes and removes people and teams. People's devices are
+ * in the log, which ppn signs. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,64 +15,17 @@
 #include "node/api/find.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
-#include "pool/admission/admission.h"
-#include "services/devices/people/people.h"
-
-/* ---- the list ---- */
-
-/* Finds a VM of a person's list, even in the trash. */
-static bool find_listed(const struct node_flows *flows, const json_t *list, size_t index,
-                        struct node_vm *vm)
-{
-    struct api_vm_ref ref = {.is_id = true};
-    return people_list_at(list, index, &ref.id) &&
-           (node_vm_by_id(flows->directory, &ref.id, vm) == PPN_OK ||
-            node_vm_trashed_newest(flows->directory, &ref, vm) == PPN_OK);
-}
-
-/* Omits VMs that no longer exist on any machine. */
-static json_t *vms_json(const struct node_flows *flows, const struct person *person)
-{
-    json_t *vms = json_array();
-    for (size_t i = 0; i < json_array_size(person->vms); i++) {
-        struct node_vm vm;
-        if (!find_listed(flows, person->vms, i, &vm))
-            continue;
-        (void)json_array_append_new(vms, json_pack("{sO ss sb ss*}", "id",
-                                                   json_array_get(person->vms, i), "name",
-                                                   vm.info.config.name, "operate",
-                                                   people_list_has(person->operate, &vm.info.id),
-                                                   "problem", people_obstacle(flows, &vm)));
-    }
-    return vms;
-}
-
-static json_t *person_json(const struct node_flows *flows, const struct person *person)
-{
-    struct admission_device_state state;
-    json_t *devices = json_array();
-    for (uint32_t i = 0; admission_device_at(flows->pool->log, i, &state); i++) {
-        if (state.person == person->id && !state.revoked)
-            (void)json_array_append_new(devices, json_string(state.device.name));
-    }
-    return json_pack("{so so so so}", "id", people_id_json(person->id), "name",
-                     people_name_json(person->name), "vms", vms_json(flows, person), "devices",
-                     devices);
-}
+#include "services/devices/people/access.h"
+#include "services/devices/people/view.h"
 
 static void list(const struct node_call *call)
 {
-    json_t *people = json_array();
-    struct person person;
-    for (uint32_t cursor = 0; people_next(call->flows->shared, &cursor, &person);) {
-        size_t at = 0;
-        while (at < json_array_size(people) &&
-               strcmp(json_string_value(json_object_get(json_array_get(people, at), "name")),
-                      person.name) <= 0)
-            at++;
-        (void)json_array_insert_new(people, at, person_json(call->flows, &person));
-    }
-    api_reply_json(call->request, json_pack("{so}", "people", people));
+    api_reply_json(call->request, people_view_all(call->flows));
+}
+
+static const char *noun(const struct person *person)
+{
+    return person->is_team ? "team" : "person";
 }
 
 const struct node_action node_action_people = {.no_vm = true, .run = list};
@@ -94,26 +48,6 @@ static void on_stored(void *context, const struct ppn_failure *failure)
     free(storing);
 }
 
-/* Lists the VMs that the person can no longer reach, or no longer operate. */
-static json_t *removed_json(const struct node_flows *flows, const struct person *old,
-                            const struct person *person)
-{
-    json_t *removed = json_array();
-    for (size_t i = 0; i < json_array_size(old->vms); i++) {
-        struct node_vm vm;
-        if (!find_listed(flows, old->vms, i, &vm))
-            continue;
-
-        bool reaches = people_list_has(person->vms, &vm.info.id);
-        if (!reaches || (people_list_has(old->operate, &vm.info.id) &&
-                         !people_list_has(person->operate, &vm.info.id)))
-            (void)json_array_append_new(
-                removed, json_pack("{sO ss ss}", "id", json_array_get(old->vms, i), "name",
-                                   vm.info.config.name, "access", reaches ? "operate" : "reach"));
-    }
-    return removed;
-}
-
 /* Answers with the person once `value` is on the disk. A NULL value removes the person. All members
  * get the value, because a member without `operate` may also run the person's VMs. */
 static void store(const struct node_call *call, const struct person *old,
@@ -127,13 +61,15 @@ static void store(const struct node_call *call, const struct person *old,
         return;
     }
     *storing = (struct storing){
-        call->request, json_pack("{so so*}", "person", person_json(call->flows, person), "removed",
-                                 value != NULL ? removed_json(call->flows, old, person) : NULL)};
+        call->request,
+        json_pack("{so so*}", noun(person), people_view(call->flows, person), "removed",
+                  value != NULL ? people_view_removed(call->flows, old, person) : NULL)};
     if (value != NULL && ppn_json_flag(call->body, "dry_run")) {
         on_stored(storing, NULL);
         return;
     }
-    (void)snprintf(setting, sizeof(setting), PEOPLE_PREFIX "%016" PRIx64, person->id);
+    (void)snprintf(setting, sizeof(setting), "%s%016" PRIx64,
+                   person->is_team ? PEOPLE_TEAM_PREFIX : PEOPLE_PREFIX, person->id);
     /* Without a watch the request lives until it is answered. */
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
     if (node_shared_set(call->flows->shared, setting, value, NODE_SHARED_ALL, on_stored, storing,
@@ -143,15 +79,15 @@ static void store(const struct node_call *call, const struct person *old,
 
 /* ---- add and change ---- */
 
-static void check_list(struct api_fields *fields, const char *key)
+static void check_list(struct api_fields *fields, const char *key, const char *items)
 {
     json_auto_t *list = api_field_take(fields, key);
     bool valid = list == NULL || (json_is_array(list) && json_array_size(list) <= PEOPLE_VMS_MAX);
     for (size_t i = 0; i < json_array_size(list); i++)
         valid = valid && json_is_string(json_array_get(list, i));
     if (!valid)
-        api_fields_fail(fields, "field \"%s\" must be a list of at most %d names or ids of VMs",
-                        key, PEOPLE_VMS_MAX);
+        api_fields_fail(fields, "field \"%s\" must be a list of at most %d names or ids of %s", key,
+                        PEOPLE_VMS_MAX, items);
 }
 
 /* The fields of a request that change one of a person's two lists. */
@@ -167,9 +103,9 @@ static void check_lists(struct api_fields *fields, const struct list_keys *keys)
     if (api_fields_has(fields, keys->replace) &&
         (api_fields_has(fields, keys->add) || api_fields_has(fields, keys->remove)))
         api_fields_fail(fields, "either replace the list of VMs, or add and remove single VMs");
-    check_list(fields, keys->replace);
-    check_list(fields, keys->add);
-    check_list(fields, keys->remove);
+    check_list(fields, keys->replace, "VMs");
+    check_list(fields, keys->add, "VMs");
+    check_list(fields, keys->remove, "VMs");
 }
 
 /* Only checks the fields. Their values are later read from the call's body. */
@@ -177,14 +113,20 @@ static void check_fields(struct api_fields *fields, void *)
 {
     json_t *name = api_field_take(fields, "name");
     if (name != NULL && !(json_is_string(name) && people_name_valid(json_string_value(name))))
-        api_fields_fail(
-            fields,
-            "a person's name must be one line of 1 to %d bytes, with no space at either end",
-            PEOPLE_NAME_MAX);
+        api_fields_fail(fields,
+                        "a name must be one line of 1 to %d bytes, with no space at either end",
+                        PEOPLE_NAME_MAX);
     json_decref(name);
     check_lists(fields, &vms_keys);
     check_lists(fields, &operate_keys);
     api_field_bool(fields, "dry_run", &(bool){});
+}
+
+static void check_person_fields(struct api_fields *fields, void *arguments)
+{
+    check_fields(fields, arguments);
+    check_list(fields, "add_teams", "teams");
+    check_list(fields, "remove_teams", "teams");
 }
 
 static void append(json_t *ids, const struct ppn_request_id *id)
@@ -230,7 +172,7 @@ static bool resolve_removed(const struct node_call *call, const struct person *o
         bool is_own = false;
         for (size_t at = 0; at < json_array_size(old->vms); at++) {
             struct node_vm vm;
-            if (find_listed(call->flows, old->vms, at, &vm) &&
+            if (people_find_listed(call->flows, old->vms, at, &vm) &&
                 strcmp(vm.info.config.name, json_string_value(text)) == 0) {
                 append(ids, &vm.info.id);
                 is_own = true;
@@ -271,7 +213,8 @@ static bool change_list(const struct node_call *call, const struct person *old,
         struct node_vm vm;
         if (ppn_json_has(removed, json_string_value(json_array_get(ids, i)))) {
             api_reply_error(call->request, PPN_ERROR_INVALID, "you cannot both add and remove %s",
-                            find_listed(call->flows, ids, i, &vm) ? vm.info.config.name : "a VM");
+                            people_find_listed(call->flows, ids, i, &vm) ? vm.info.config.name
+                                                                         : "a VM");
             return false;
         }
     }
@@ -296,13 +239,93 @@ static bool make_lists(const struct node_call *call, const struct person *old, j
     return true;
 }
 
+/* `text` is an id or a name. Returns 0 after answering the request with an error. */
+static uint64_t resolve_team(const struct node_call *call, const char *text)
+{
+    struct person team;
+    uint64_t found = 0;
+    uint32_t count = 0;
+    for (uint32_t cursor = 0; people_next_team(call->flows->shared, &cursor, &team);) {
+        if (team.id == people_id_parse(text))
+            return team.id;
+        if (strcmp(team.name, text) == 0 && count++ == 0)
+            found = team.id;
+    }
+    if (count == 1)
+        return found;
+
+    api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE),
+                   "%s called %s; see {next}", count == 0 ? "no team is" : "several teams are",
+                   people_name_valid(text) ? text : "that");
+    return 0;
+}
+
+/* Appends the ids of the teams in this field of the request, unless `ids` has them. */
+static bool resolve_teams(const struct node_call *call, const char *key, json_t *ids)
+{
+    const json_t *typed = json_object_get(call->body, key);
+    for (size_t i = 0; i < json_array_size(typed); i++) {
+        uint64_t team = resolve_team(call, json_string_value(json_array_get(typed, i)));
+        if (team == 0)
+            return false;
+        if (!people_is_member(&(struct person){.teams = ids}, team))
+            (void)json_array_append_new(ids, people_id_json(team));
+    }
+    return true;
+}
+
+/* Fills `ids` with the person's teams as the request leaves them. A team that this node does not
+ * know may still be on its way here, so it is dropped only to stay within the limit. */
+static bool make_teams(const struct node_call *call, const struct person *old, json_t *ids)
+{
+    json_auto_t *left = json_array();
+    struct person team;
+    if (!resolve_teams(call, "remove_teams", left))
+        return false;
+
+    for (size_t i = 0; i < json_array_size(old->teams); i++) {
+        json_t *id = json_array_get(old->teams, i);
+        if (json_is_string(id) && !ppn_json_has(left, json_string_value(id)))
+            (void)json_array_append(ids, id);
+    }
+    if (!resolve_teams(call, "add_teams", ids))
+        return false;
+
+    for (size_t i = json_array_size(ids); i-- > 0;) {
+        const char *id = json_string_value(json_array_get(ids, i));
+        if (ppn_json_has(left, id)) {
+            api_reply_error(call->request, PPN_ERROR_INVALID,
+                            "a person cannot both join and leave the same team");
+            return false;
+        }
+        if (json_array_size(ids) > PEOPLE_MEMBERSHIPS_MAX &&
+            !people_find_team(call->flows->shared, people_id_parse(id), &team))
+            (void)json_array_remove(ids, i);
+    }
+    return true;
+}
+
+typedef bool next_fn(const struct node_shared *shared, uint32_t *cursor, struct person *person);
+
+static enum ppn_error check_unused(const struct node_call *call, next_fn *next, uint64_t id,
+                                   const wchar_t *key, struct ppn_failure *failure)
+{
+    wchar_t other_key[PEOPLE_NAME_MAX + 1];
+    struct person other;
+    for (uint32_t cursor = 0; next(call->flows->shared, &cursor, &other);) {
+        if (other.id != id && people_name_key(other.name, other_key) && wcscmp(key, other_key) == 0)
+            return ppn_fail(failure, PPN_ERROR_EXISTS,
+                            "there is already a %s named %s; choose another name", noun(&other),
+                            other.name);
+    }
+    return PPN_OK;
+}
+
 /* An unchanged name is not checked, so that the owner can always take a VM from a person. */
 static enum ppn_error check_name(const struct node_call *call, const struct person *old,
                                  const char *name, struct ppn_failure *failure)
 {
-    wchar_t key[PEOPLE_NAME_MAX + 1], other_key[PEOPLE_NAME_MAX + 1];
-    struct person other;
-    uint32_t count = 0;
+    wchar_t key[PEOPLE_NAME_MAX + 1];
     if (name == NULL)
         return ppn_fail(failure, PPN_ERROR_INVALID, "field \"name\" is missing");
     if (old->name != NULL && strcmp(name, old->name) == 0)
@@ -311,16 +334,9 @@ static enum ppn_error check_name(const struct node_call *call, const struct pers
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the name has a character that is invisible, unknown, or reverses text; "
                         "type it instead of pasting it");
-    for (uint32_t cursor = 0; people_next(call->flows->shared, &cursor, &other); count++) {
-        if (other.id != old->id && people_name_key(other.name, other_key) &&
-            wcscmp(key, other_key) == 0)
-            return ppn_fail(failure, PPN_ERROR_EXISTS,
-                            "there is already a person named %s; choose another name", other.name);
-    }
-    if (old->name == NULL && count >= PEOPLE_MAX)
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "a pool can have at most %d people; remove one first", PEOPLE_MAX);
-    return PPN_OK;
+    if (check_unused(call, people_next, old->id, key, failure) != PPN_OK)
+        return failure->code;
+    return check_unused(call, people_next_team, old->id, key, failure);
 }
 
 static void save(const struct node_call *call, const struct person *old)
@@ -334,33 +350,88 @@ static void save(const struct node_call *call, const struct person *old)
         return;
     }
     json_auto_t *value = json_pack("{ss s[] s[]}", "name", name, "vms", "operate");
-    if (value == NULL) {
+    if (value == NULL || (!old->is_team && !ppn_json_put(value, "teams", json_array()))) {
         api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
-    } else if (make_lists(call, old, json_object_get(value, "vms"),
-                          json_object_get(value, "operate"))) {
-        if (people_read(old->id, value, &person))
-            store(call, old, &person, value);
-        else
-            api_reply_error(call->request, PPN_ERROR_FULL, "a person can have at most %d VMs",
-                            PEOPLE_VMS_MAX);
+        return;
     }
+    if (!make_lists(call, old, json_object_get(value, "vms"), json_object_get(value, "operate")) ||
+        !make_teams(call, old, json_object_get(value, "teams")))
+        return;
+
+    if (people_read(old->id, value, &person)) {
+        person.is_team = old->is_team;
+        store(call, old, &person, value);
+    } else if (json_array_size(person.teams) > PEOPLE_MEMBERSHIPS_MAX) {
+        api_reply_error(call->request, PPN_ERROR_FULL, "a person can be in at most %d teams",
+                        PEOPLE_MEMBERSHIPS_MAX);
+    } else {
+        api_reply_error(call->request, PPN_ERROR_FULL, "a %s can have at most %d VMs", noun(old),
+                        PEOPLE_VMS_MAX);
+    }
+}
+
+/* Returns false after answering the request with an error. */
+static bool check_limit(const struct node_call *call, next_fn *next, uint32_t limit,
+                        const char *plural)
+{
+    struct person one;
+    uint32_t count = 0;
+    for (uint32_t cursor = 0; next(call->flows->shared, &cursor, &one);)
+        count++;
+    if (count >= limit)
+        api_reply_error(call->request, PPN_ERROR_FULL,
+                        "a pool can have at most %u %s; remove one first", limit, plural);
+    return count < limit;
 }
 
 static void add(const struct node_call *call)
 {
-    save(call, &(struct person){.id = os_random_u64() | 1});
+    if (check_limit(call, people_next, PEOPLE_MAX, "people"))
+        save(call, &(struct person){.id = os_random_u64() | 1});
 }
 
-const struct node_action node_action_person_add = {.no_vm = true, .read = check_fields, .run = add};
+const struct node_action node_action_person_add = {
+    .no_vm = true, .read = check_person_fields, .run = add};
 
-/* Returns false after answering the request with an error. */
+/* A machine that ignores teams would lock their members out of the VMs that it runs. Teams first
+ * shipped in the same release as known routers. Returns false after answering with an error. */
+static bool check_releases(const struct node_call *call)
+{
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_profile profile;
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if (ppn_node_id_equal(&member.id, &pool->identity.id) ||
+            !node_profile_by_id(pool, &member.id, &profile) ||
+            (profile.features & PPN_FEATURE_ROUTERS) != 0)
+            continue;
+
+        api_reply_with(call->request, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
+                       "%s runs an older version of PPN, so it cannot apply teams: upgrade %s",
+                       member.name, member.name);
+        return false;
+    }
+    return true;
+}
+
+static void add_team(const struct node_call *call)
+{
+    if (check_releases(call) && check_limit(call, people_next_team, PEOPLE_TEAMS_MAX, "teams"))
+        save(call, &(struct person){.id = os_random_u64() | 1, .is_team = true});
+}
+
+const struct node_action node_action_team_add = {
+    .no_vm = true, .read = check_fields, .run = add_team};
+
+/* Finds the person or team that the path names. Returns false after answering with an error. */
 static bool find(const struct node_call *call, struct person *person)
 {
     uint64_t id = people_id_parse(api_request_segment(call->request, 0));
-    bool found = people_find(call->flows->shared, id, person);
+    bool is_team = strcmp(api_request_route(call->request)->pattern, "teams/*") == 0;
+    bool found = (is_team ? people_find_team : people_find)(call->flows->shared, id, person);
     if (!found)
         api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE_IDS),
-                       "there is no person with this id; see {next}");
+                       "there is no %s with this id; see {next}", is_team ? "team" : "person");
     return found;
 }
 
@@ -372,13 +443,16 @@ static void change(const struct node_call *call)
 }
 
 const struct node_action node_action_person_change = {
+    .no_vm = true, .read = check_person_fields, .run = change};
+const struct node_action node_action_team_change = {
     .no_vm = true, .read = check_fields, .run = change};
 
-static void remove_person(const struct node_call *call)
+static void remove_one(const struct node_call *call)
 {
     struct person person;
     if (find(call, &person))
         store(call, &person, &person, NULL);
 }
 
-const struct node_action node_action_person_remove = {.no_vm = true, .run = remove_person};
+const struct node_action node_action_person_remove = {.no_vm = true, .run = remove_one};
+const struct node_action node_action_team_remove = {.no_vm = true, .run = remove_one};

@@ -59,6 +59,7 @@ enum https_request https_request_read(struct ppn_slice bytes, struct https_body 
     const char *blank_line = strstr(text, "\r\n\r\n");
     if (blank_line == NULL)
         return HTTPS_REQUEST_INCOMPLETE;
+    body->wants_teams = strstr(text, "\r\nPPN-Teams: yes\r\n") != nullptr;
     if (ppn_text_after(text, "GET /people ") != NULL)
         return HTTPS_REQUEST_PEOPLE;
     if (ppn_text_after(text, "GET /sync ") != NULL)

@@ -5,9 +5,10 @@
  * "POST /counters" with lines "NAME VALUE" and then the line "end", "GET /certificate" for the
  * script that requests a certificate, or "POST /certificate" with a P-256 public key in PEM.
  *
- * A request has no field for a name, so a guest cannot ask for another guest's certificate. Headers
- * are skipped, and the key is only compared with its fixed form. So no HTTP or ASN.1 parser reads a
- * guest's bytes in the process that has the authority's key. */
+ * A request has no field for a name, so a guest cannot ask for another guest's certificate. The key
+ * and the header "PPN-Teams: yes" are only compared with their fixed forms, and other headers are
+ * skipped. So no HTTP or ASN.1 parser reads a guest's bytes in the process that has the authority's
+ * key. */
 
 #include "lib/base/slice.h"
 
@@ -25,6 +26,7 @@ struct https_counter {
 };
 
 struct https_body {
+    bool wants_teams; /* the list of people should end with their teams */
     uint8_t key[HTTPS_PUBLIC_KEY_SIZE];
     size_t counter_count;
     struct https_counter counters[HTTPS_REQUEST_COUNTERS_MAX];

@@ -175,7 +175,7 @@ class Accident:
     victims: tuple = ("home", "home", "home", "replica")  # their roles for a VM
 
 
-CHANGES = ("resize", "data_disk", "restart", "snapshot", "revert", "write", "change", "person")
+CHANGES = ("resize", "data_disk", "restart", "snapshot", "revert", "write", "change", "person", "team")
 RETURNS = ("return_to_old_disk", "return_to_old_disk", "open_old_disk", "restore_point", "move")
 ESCAPES = ("move", "move", "brief_power_cut", "write", "kill", "protect", "snapshot", "advice", "lose_machine")
 ACCIDENTS = {
@@ -191,7 +191,7 @@ ACCIDENTS = {
     "relayed": Accident("two machines reach each other only through the relay", is_relayed, is_direct,
                         ("lose_machine", "lose_machine", "move", "restart_elsewhere"), features=("wireguard",)),
     "read-only": Accident("the disk of {node} is read-only", turns_read_only, is_restarted, ("lose_machine",),
-                          ("lose_machine",), only=("lose_machine", "person"), features=("vm-disk",),
+                          ("lose_machine",), only=("lose_machine", "person", "team"), features=("vm-disk",),
                           victims=("replica", "replica", "third", "home")),
     # That is twice the free space that the manual asks for.
     "nearly-full": Accident("another program leaves 4 GiB free on {node}", fills_up, is_freed, ESCAPES,

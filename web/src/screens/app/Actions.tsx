@@ -2,11 +2,13 @@
 import { useState } from "preact/hooks";
 import type { AppAction } from "../../api/schema.ts";
 import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui/index.ts";
+import { throughTeams } from "../people/access.ts";
 import { Opens } from "../shared/Opens.tsx";
 import {
   accessOptions,
   type ActionField,
   actionsOf,
+  type AppStatus,
   askedFields,
   choiceOptions,
   defaultValue,
@@ -28,6 +30,7 @@ interface InputProps {
   initial: FieldValue;
   edit: FieldValue | undefined;
   people: Named[];
+  teams: NonNullable<AppStatus["teams"]>;
   /** The form's current value of the permission for everyone. */
   everyone: FieldValue | undefined;
   overrides: Permissions | undefined;
@@ -37,29 +40,34 @@ interface InputProps {
 const asPermissions = (value: FieldValue | undefined): Permissions => (typeof value === "object" ? value : {});
 
 /** The edit contains only the people whose permission was changed, because the app merges it with the existing permissions. */
-function PermissionsInput({ field, initial, edit, people, everyone, overrides, onEdit }: InputProps) {
+function PermissionsInput({ field, initial, edit, people, teams, everyone, overrides, onEdit }: InputProps) {
   const permissions = { ...asPermissions(initial), ...asPermissions(edit) };
   const options = accessOptions(everyone);
   const applying = (id: string) => (options.find(([access]) => access === permissions[id]) ?? options[0])?.[0] ?? "none";
+  const byName = (named: Named[]) => [...named].sort((a, b) => a.name.localeCompare(b.name));
+  const rows = [...byName(field.teams ? teams : []).map(({ id, name }) => ({ id, name: `Team ${name}` })), ...byName(people)];
+  const hintFor = (id: string) => {
+    if (overrides?.[id] === "none") return SUSPENDED_HINT;
+    const giving = teams.filter((team) => team.members.includes(id) && (permissions[team.id] ?? "none") !== "none");
+    return giving.length > 0 && `Also has access ${throughTeams(giving.map(({ name }) => name))}.`;
+  };
   return (
     <fieldset class="rights">
       <legend>{labelOf(field)}</legend>
       {people.length > 0 && options[0]?.[0] !== "none" && (
         <p class="hint">To give someone less access, first lower the permission for everyone.</p>
       )}
-      {[...people]
-        .sort((a, b) => a.name.localeCompare(b.name))
-        .map(({ id, name }) => (
-          <Select
-            key={id}
-            label={name}
-            hint={overrides?.[id] === "none" && SUSPENDED_HINT}
-            value={applying(id)}
-            options={options}
-            onChange={(access) => onEdit({ ...asPermissions(edit), [id]: access })}
-          />
-        ))}
-      <p class="hint">{people.length > 0 ? field.help : "You have not added any people yet. You can give them access later."}</p>
+      {rows.map(({ id, name }) => (
+        <Select
+          key={id}
+          label={name}
+          hint={hintFor(id)}
+          value={applying(id)}
+          options={options}
+          onChange={(access) => onEdit({ ...asPermissions(edit), [id]: access })}
+        />
+      ))}
+      <p class="hint">{rows.length > 0 ? field.help : "You have not added any people yet. You can give them access later."}</p>
     </fieldset>
   );
 }
@@ -106,6 +114,7 @@ export function ActionDialog(props: ActionProps & { onClose: () => void }) {
           initial={presentValue(field, subject) ?? defaultValue(field)}
           edit={edits[field.name]}
           people={app.status?.people ?? []}
+          teams={app.status?.teams ?? []}
           everyone={edits.everyone ?? entry?.everyone}
           overrides={entry?.overrides}
           onEdit={(value) => setEdits((old) => ({ ...old, [field.name]: value }))}

@@ -27,7 +27,7 @@ import { offers, recentJob } from "./versions.ts";
 /** Without `link`, the folders cannot be opened. */
 function FolderRows({ status, kind, link }: { status: AppStatus; kind: string; link?: (item: Item) => string }) {
   const who = (entry: Entry) =>
-    entry.person ? status.people.find(({ id }) => id === entry.person)?.name : permissionsLine(entry, status.people);
+    entry.person ? status.people.find(({ id }) => id === entry.person)?.name : permissionsLine(entry, status.people, status.teams);
   return (
     <ul class="rows folder-list">
       {status.entries

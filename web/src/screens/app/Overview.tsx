@@ -86,7 +86,7 @@ function Folders({ app, part }: { app: App; part: Part }) {
 
 function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; open: boolean }) {
   const { data, reload } = usePeople();
-  const people = data?.people.filter(({ vms }) => vms.some(({ id }) => id === vm.id));
+  const people = data?.people.filter(({ access }) => access.some(({ id }) => id === vm.id));
   const logins = (title: string, person?: string) => (close: () => void) => (
     <LoginsDialog title={title} app={app} person={person} onClose={close} />
   );

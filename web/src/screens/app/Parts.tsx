@@ -104,7 +104,12 @@ export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
   const people = app.status?.people ?? [];
   const who = (entry: Entry) => {
     if (entry.person) return people.find(({ id }) => id === entry.person)?.name;
-    return entry.kind !== "removed" && entry.kind !== "home" && (entry.rights ?? entry.everyone) && permissionsLine(entry, people);
+    return (
+      entry.kind !== "removed" &&
+      entry.kind !== "home" &&
+      (entry.rights ?? entry.everyone) &&
+      permissionsLine(entry, people, app.status?.teams)
+    );
   };
   if (entries.length === 0) return null;
   return (

@@ -61,6 +61,11 @@ export function accessOf(entry: Entry, person: string): Access {
   return given.includes("read") ? "read" : "none";
 }
 
+/** The names of the person's teams that have a permission for this entry. */
+export function grantingTeams({ teams = [] }: AppStatus, entry: Entry, person: string): string[] {
+  return teams.filter(({ id, members }) => members.includes(person) && (entry.rights?.[id] ?? "none") !== "none").map(({ name }) => name);
+}
+
 /** The permissions that a person can have, which are never lower than everyone’s. */
 export const accessOptions = (everyone: FieldValue | undefined): [Access, string][] =>
   ACCESS_OPTIONS.slice(
@@ -77,6 +82,7 @@ export const scanFolder = (entry: Entry): string | undefined => factOf(entry, "s
 const ADDED_FEATURES = [
   ["folder-files", "browsing and downloading the current files"],
   ["folder-quota", "ransomware alerts, folder rollback, size limits, scanner logins and checks for damaged files"],
+  ["password-choose", "permissions for teams, and passwords that people choose"],
 ] as const;
 
 /** What an upgrade of the shared folders would add. It is empty if they are up to date, or if the app has no folders. */
@@ -86,10 +92,11 @@ export function upgradeGains({ actions }: AppStatus): string[] {
 }
 
 /** "Read and write: Anna · Read only: everyone" */
-export function permissionsLine(entry: Entry, people: readonly Named[]): string {
+export function permissionsLine(entry: Entry, people: readonly Named[], teams: readonly Named[] = []): string {
+  const teamNames = (access: Access) => teams.filter(({ id }) => entry.rights?.[id] === access).map(({ name }) => `team ${name}`);
   const names = (access: Access) => people.filter(({ id }) => accessOf(entry, id) === access).map(({ name }) => name);
   const everyone = names("none").length > 0 ? `everyone except ${names("none").join(", ")}` : "everyone";
-  const having = (access: Access) => (entry.everyone === access ? [everyone] : names(access));
+  const having = (access: Access) => (entry.everyone === access ? [everyone] : [...teamNames(access), ...names(access)]);
   const given = (["write", "read"] as const).filter((access) => having(access).length > 0);
   return given.map((access) => `${ACCESS_WORDS[access]}: ${having(access).join(", ")}`).join(" · ") || "Nobody has access at the moment";
 }

@@ -1,6 +1,5 @@
-// The list of people, and each person's screen with their logins, folders and devices.
-import { useEffect, useState } from "preact/hooks";
-import { toError } from "../../api/client.ts";
+// The lists of people and teams, and each person's screen with their logins, folders and devices.
+import { useEffect, useRef } from "preact/hooks";
 import type { Person, Vm } from "../../api/schema.ts";
 import { count } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
@@ -9,59 +8,30 @@ import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import type { RowEntries } from "../../table/RowActions.tsx";
 import { type Column, Table } from "../../table/Table.tsx";
-import { Card, Empty, ErrorNote, Loading, Note, Page, Select, toast } from "../../ui/index.ts";
+import { Card, Empty, ErrorNote, Loading, Note, Page } from "../../ui/index.ts";
 import { LoginsDialog } from "../app/Logins.tsx";
 import { Asking } from "../app/Parts.tsx";
-import { type Access, accessOf, accessOptions, actionsOf, type Entry, SUSPENDED_HINT } from "../app/status.ts";
-import { type App, useApp } from "../app/useApp.ts";
+import { useApp } from "../app/useApp.ts";
 import { Devices } from "../settings/Devices.tsx";
 import { FOLDERS_RECIPE, isShare } from "../shared/apps.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { OwnerOnly } from "../shared/OwnerOnly.tsx";
+import { Links, Permissions, Uses } from "./Grants.tsx";
 import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm.tsx";
 import { SuspendedLogins, Suspensions } from "./Suspended.tsx";
+import { TeamScreen, Teams } from "./Teams.tsx";
 import { usePeople } from "./usePeople.ts";
-
-function Uses({ person }: { person: Person }) {
-  const { vms } = usePool();
-  const names = person.vms.map((given) => {
-    const name = displayName(vms.find(({ id }) => id === given.id) ?? given);
-    return given.operate ? `${name} (can start and stop it)` : name;
-  });
-  return <>{names.length > 0 ? `Has access to ${names.join(", ")}` : "Has no access yet"}</>;
-}
-
-/** A person's permission for one entry. A change is applied immediately, through the entry's action that has a "rights" field. */
-function Permission({ app, entry, person }: { app: App; entry: Entry; person: Person }) {
-  const [chosen, setChosen] = useState<Access>();
-  const present = accessOf({ ...entry, overrides: {} }, person.id);
-  useEffect(() => setChosen(undefined), [present]);
-  const action = app.status && actionsOf(app.status, entry).find(({ fields }) => fields?.some(({ type }) => type === "rights"));
-  const field = action?.fields?.find(({ type }) => type === "rights");
-  if (!action || !field) return null;
-  const give = (access: Access) => {
-    setChosen(access);
-    app
-      .act(action.name, { name: entry.name, [field.name]: { [person.id]: access } })
-      .then(
-        () => toast(`Updated ${person.name}’s access to ${entry.name}.`),
-        (thrown: unknown) => {
-          setChosen(undefined);
-          toast(toError(thrown));
-        },
-      )
-      .finally(app.reload);
-  };
-  const { everyone = "none" } = entry;
-  const hint =
-    entry.overrides?.[person.id] === "none" ? SUSPENDED_HINT : everyone !== "none" && `Everyone has ${everyone} access to this folder.`;
-  return <Select label={entry.name} hint={hint} value={chosen ?? present} options={accessOptions(everyone)} onChange={give} />;
-}
 
 function PersonApp({ vm, person }: { vm: Vm; person: Person }) {
   const app = useApp(vm, true);
-  const entries = app.status?.entries ?? [];
-  const home = entries.find((entry) => entry.kind === "home" && entry.person === person.id);
+  const teams = person.teams.map(({ id }) => id).join();
+  // Requesting the status also makes the guest apply the new teams at once.
+  const shown = useRef(teams);
+  useEffect(() => {
+    if (shown.current !== teams) app.reload();
+    shown.current = teams;
+  }, [teams]);
+  const home = app.status?.entries.find((entry) => entry.kind === "home" && entry.person === person.id);
   const dialog = (close: () => void) => <LoginsDialog title={`Login for ${person.name}`} app={app} person={person.id} onClose={close} />;
   const login = (
     <Opens small icon="lock" label={`Login and password for ${vm.name}`} dialog={dialog}>
@@ -76,13 +46,7 @@ function PersonApp({ vm, person }: { vm: Vm; person: Person }) {
       {vm.state !== "running" && <p class="muted">{vm.name} is not running.</p>}
       <Asking app={app} />
       <Suspensions app={app} person={person.id} />
-      {entries.length > 0 && (
-        <div class="rights">
-          {entries.map((entry) => (
-            <Permission key={`${entry.kind} ${entry.name}`} app={app} entry={entry} person={person} />
-          ))}
-        </div>
-      )}
+      <Permissions app={app} grantee={person} />
       {home && (
         <p class="hint">
           {person.name} also has the personal folder <strong>{home.name}</strong>. Permission changes apply immediately and disconnect{" "}
@@ -112,8 +76,13 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
     </>
   );
   return (
-    <Page title={person.name} back={["People", href("people")]} lead={<Uses person={person} />} actions={own && actions}>
-      {person.vms.map(
+    <Page title={person.name} back={["People", href("people")]} lead={<Uses vms={person.access} />} actions={own && actions}>
+      {person.teams.length > 0 && (
+        <p>
+          Teams: <Links to={person.teams} />
+        </p>
+      )}
+      {person.access.map(
         (vm) =>
           vm.problem && (
             <Note key={vm.id} tone="warn">
@@ -122,7 +91,7 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
           ),
       )}
       <div class="columns">
-        {own && appsOf(person, vms).map((vm) => <PersonApp key={vm.id} vm={vm} person={person} />)}
+        {own && appsOf(person.access, vms).map((vm) => <PersonApp key={vm.id} vm={vm} person={person} />)}
         <Devices person={person} />
       </div>
     </Page>
@@ -131,8 +100,8 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
 
 const accessCell = (person: Person) => (
   <>
-    <Uses person={person} />
-    {person.vms.map(
+    <Uses vms={person.access} />
+    {person.access.map(
       (vm) =>
         vm.problem && (
           <span key={vm.id} class="hint toned warn">
@@ -145,7 +114,7 @@ const accessCell = (person: Person) => (
 
 const COLUMNS: Column<Person>[] = [
   { key: "name", title: "Name", sort: ({ name }) => name, cell: ({ id, name }) => <a href={href("people", id)}>{name}</a> },
-  { key: "access", title: "Access", sort: ({ vms }) => vms.length, cell: accessCell },
+  { key: "access", title: "Access", sort: ({ access }) => access.length, cell: accessCell },
   {
     key: "devices",
     title: "Devices",
@@ -169,9 +138,9 @@ function PeopleTable({ people, reload }: { people: Person[]; reload: () => void 
         rows={people}
         id={({ id }) => id}
         name={({ name }) => name}
-        text={({ name, vms }) => [name, ...vms.map((vm) => vm.name)].join(" ")}
+        text={(person) => [person, ...person.teams, ...person.access].map(({ name }) => name).join(" ")}
         columns={COLUMNS}
-        filters={[{ key: "vm", title: "VM", values: ({ vms }) => vms.map(({ name }) => name) }]}
+        filters={[{ key: "vm", title: "VM", values: ({ access }) => access.map(({ name }) => name) }]}
         actions={own ? actions : undefined}
         empty={
           <Empty icon="people" title="No people yet">
@@ -189,14 +158,18 @@ export function People({ route: [id] }: { route: string[] }) {
   const shares = usePool().vms.filter(isShare);
   const person = data?.people.find((one) => one.id === id);
   if (person) return <PersonScreen person={person} reload={reload} />;
+  const team = data?.teams.find((one) => one.id === id);
+  if (team) return <TeamScreen team={team} reload={reload} />;
   // With several shared-folder apps, none is preselected, because the extra ones often exist to restrict access.
-  const add = <AddPerson vms={shares.length === 1 ? shares : []} onChange={reload} />;
+  const proposed = shares.length === 1 ? shares : [];
+  const add = <AddPerson vms={proposed} onChange={reload} />;
   return (
     <Page title="People" lead="Each person has their own login and can access only what you allow." actions={own && add}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {own && shares.map((vm) => <SuspendedLogins key={vm.id} vm={vm} />)}
       {data && <PeopleTable people={data.people} reload={reload} />}
+      {data && <Teams teams={data.teams} proposed={proposed} reload={reload} />}
       <OwnerOnly what="add, change or remove a person" />
     </Page>
   );

@@ -1,66 +1,127 @@
-// The dialogs that add, change and remove a person.
+// The dialogs that add, change and remove a person. The form also serves a team.
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { command, path, request } from "../../api/client.ts";
-import type { Answer, Person, Vm } from "../../api/schema.ts";
+import type { Answer, Person, Team, Vm } from "../../api/schema.ts";
 import { list } from "../../lib/format.ts";
 import { displayName } from "../../lib/names.ts";
 import { href } from "../../lib/route.ts";
 import { usePool } from "../../store/live.ts";
-import { Button, Dialog, FormDialog, LinkButton, Note, TextField, toast } from "../../ui/index.ts";
+import { Button, Checkbox, Dialog, FormDialog, LinkButton, Note, TextField, toast } from "../../ui/index.ts";
 import { AppAddress } from "../app/AppAddress.tsx";
 import { Logins } from "../app/Logins.tsx";
 import { publishedShare } from "../app/office.ts";
 import { useApp } from "../app/useApp.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { usePorts } from "../vm/Address.tsx";
-import { type Access, accessChanges, accessTo } from "./access.ts";
+import { type Access, accessChanges, accessTo, teamChanges, throughTeams } from "./access.ts";
+import { usePeople } from "./usePeople.ts";
 import { VmAccess } from "./VmAccess.tsx";
 
-export const appsOf = (person: Person, vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && person.vms.some(({ id }) => id === vm.id));
+export const appsOf = (given: Team["vms"], vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && given.some(({ id }) => id === vm.id));
+
+/** A new person or team has no id. */
+type Draft = Pick<Team, "name" | "vms"> & { id?: string };
+
+interface AccessFormProps {
+  noun: "person" | "team";
+  draft: Draft;
+  /** The teams that the person is in after this change. */
+  teams?: Team[];
+  children?: ComponentChildren;
+  onSave: (body: object) => Promise<void>;
+  onClose: () => void;
+}
+
+export function AccessForm({ noun, draft, teams = [], children, onSave, onClose }: AccessFormProps) {
+  const [opened] = useState(draft);
+  const [name, setName] = useState(draft.name);
+  const [access, setAccess] = useState(accessTo(draft.vms));
+  const { vms } = usePool();
+  // Access to a VM that is in the trash is kept, so the form still lists it.
+  const offered = [
+    ...vms.map((vm) => ({ ...vm, name: displayName(vm) })),
+    ...draft.vms.filter(({ id }) => !vms.some((vm) => vm.id === id)),
+  ];
+  const having = (wanted: Access[string]) => offered.map(({ id }) => id).filter((id) => access[id] === wanted);
+  const changes = accessChanges(draft.id ? accessTo(opened.vms) : {}, access);
+  const namesOf = (ids: string[]) => list(offered.filter(({ id }) => ids.includes(id)).map((vm) => vm.name));
+  const inherited = teams.flatMap((team) => team.vms);
+  const lost = changes.remove_vms.filter((id) => !inherited.some((vm) => vm.id === id));
+  const lowered = changes.remove_operate.filter((id) => !inherited.some((vm) => vm.id === id && vm.operate));
+  const kept = [...changes.remove_vms, ...changes.remove_operate].filter((id) => !lost.includes(id) && !lowered.includes(id));
+  const keeping = teams.filter((team) => team.vms.some(({ id }) => kept.includes(id))).map((team) => team.name);
+  const save = () =>
+    onSave(
+      draft.id
+        ? { ...changes, name: name.trim() === opened.name ? undefined : name.trim() }
+        : { name: name.trim(), vms: having("use"), operate: having("operate") },
+    );
+  const [title, action] = draft.id ? [`Change ${draft.name}`, "Save"] : [`Add a ${noun}`, `Add the ${noun}`];
+  const legend = teams.length > 0 ? "What else this person can use" : `What this ${noun} can use`;
+  return (
+    <FormDialog title={title} action={action} onClose={onClose} onSubmit={save}>
+      <TextField label="Name" required value={name} onInput={setName} />
+      {children}
+      <VmAccess legend={legend} vms={offered} access={access} onChange={setAccess} />
+      {having("operate").length > 0 && <Note>Anyone who can start and stop a VM can also use its screen and serial console.</Note>}
+      {lost.length > 0 && (
+        <Note tone="warn">
+          {draft.name} will no longer be able to use {namesOf(lost)}.
+        </Note>
+      )}
+      {lowered.length > 0 && (
+        <Note tone="warn">
+          {draft.name} will no longer be able to start and stop {namesOf(lowered)}.
+        </Note>
+      )}
+      {kept.length > 0 && (
+        <Note tone="warn">
+          {draft.name} will still have {namesOf(kept)} {throughTeams(keeping)}.
+        </Note>
+      )}
+    </FormDialog>
+  );
+}
 
 interface FormProps {
-  /** A new person has no id. */
-  person: Pick<Person, "name" | "vms"> & { id?: string };
+  person: Draft & Pick<Person, "teams">;
   onSaved: (person: Person) => void;
   onClose: () => void;
 }
 
 export function PersonForm({ person, onSaved, onClose }: FormProps) {
-  const [opened] = useState(person);
-  const [name, setName] = useState(person.name);
-  const [access, setAccess] = useState(accessTo(person.vms));
-  const { vms } = usePool();
-  // The person keeps access to a VM that is in the trash, so the form still lists it.
-  const offered = [
-    ...vms.map((vm) => ({ ...vm, name: displayName(vm) })),
-    ...person.vms.filter(({ id }) => !vms.some((vm) => vm.id === id)),
-  ];
-  const having = (wanted: Access[string]) => offered.map(({ id }) => id).filter((id) => access[id] === wanted);
-  const changes = accessChanges(person.id ? accessTo(opened.vms) : {}, access);
-  const namesOf = (ids: string[]) => list(offered.filter(({ id }) => ids.includes(id)).map((vm) => vm.name));
-  const save = async () => {
-    const body = person.id
-      ? { ...changes, name: name.trim() === opened.name ? undefined : name.trim() }
-      : { name: name.trim(), vms: having("use"), operate: having("operate") };
-    onSaved((await request<Answer<"person_add">>("POST", person.id ? path`/v1/people/${person.id}` : "/v1/people", body)).person);
+  const teams = usePeople().data?.teams ?? [];
+  const [before] = useState(person.teams.map(({ id }) => id));
+  const [chosen, setChosen] = useState(before);
+  const changes = teamChanges(before, chosen);
+  const left = teams.filter(({ id }) => changes.remove_teams.includes(id)).map(({ name }) => name);
+  const save = async (body: object) => {
+    const url = person.id ? path`/v1/people/${person.id}` : "/v1/people";
+    onSaved((await request<Answer<"person_add">>("POST", url, { ...body, ...changes })).person);
   };
-  const [title, action] = person.id ? [`Change ${person.name}`, "Save"] : ["Add a person", "Add the person"];
   return (
-    <FormDialog title={title} action={action} onClose={onClose} onSubmit={save}>
-      <TextField label="Name" required value={name} onInput={setName} />
-      <VmAccess vms={offered} access={access} onChange={setAccess} />
-      {having("operate").length > 0 && <Note>Anyone who can start and stop a VM can also use its screen and serial console.</Note>}
-      {changes.remove_vms.length > 0 && (
+    <AccessForm noun="person" draft={person} teams={teams.filter(({ id }) => chosen.includes(id))} onSave={save} onClose={onClose}>
+      {teams.length > 0 && (
+        <fieldset class="vm-access stack">
+          <legend>Teams</legend>
+          {teams.map(({ id, name, vms }) => (
+            <Checkbox
+              key={id}
+              label={name}
+              hint={vms.length > 0 && `Has access to ${list(vms.map((vm) => vm.name))}`}
+              checked={chosen.includes(id)}
+              onChange={(on) => setChosen(on ? [...chosen, id] : chosen.filter((other) => other !== id))}
+            />
+          ))}
+        </fieldset>
+      )}
+      {left.length > 0 && (
         <Note tone="warn">
-          {person.name} will no longer be able to use {namesOf(changes.remove_vms)}.
+          {person.name} will no longer have access {throughTeams(left)}.
         </Note>
       )}
-      {changes.remove_operate.length > 0 && (
-        <Note tone="warn">
-          {person.name} will no longer be able to start and stop {namesOf(changes.remove_operate)}.
-        </Note>
-      )}
-    </FormDialog>
+    </AccessForm>
   );
 }
 
@@ -80,9 +141,9 @@ function FirstLogin({ vm, person }: { vm: Vm; person: Person }) {
 export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean; onChange: () => void }) {
   const [added, setAdded] = useState<Person>();
   const pool = usePool();
-  const proposed = { name: "", vms: vms.map(({ id, name }) => ({ id, name, operate: false })) };
+  const proposed = { name: "", teams: [], vms: vms.map(({ id, name }) => ({ id, name, operate: false })) };
   const show = (person?: Person) => {
-    setAdded(person && appsOf(person, pool.vms).length > 0 ? person : undefined);
+    setAdded(person && appsOf(person.access, pool.vms).length > 0 ? person : undefined);
     onChange();
   };
   const form = (close: () => void) => <PersonForm person={proposed} onSaved={show} onClose={close} />;
@@ -93,7 +154,7 @@ export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean
       </Opens>
       {added && (
         <Dialog title={`Give this to ${added.name}`} onClose={() => show()}>
-          {appsOf(added, pool.vms).map((vm) => (
+          {appsOf(added.access, pool.vms).map((vm) => (
             <FirstLogin key={vm.id} vm={vm} person={added} />
           ))}
           <footer>

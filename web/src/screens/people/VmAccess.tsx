@@ -1,4 +1,4 @@
-// Chooses the VMs that a person may use.
+// Chooses the VMs that a person or a team may use.
 import { useState } from "preact/hooks";
 import { count } from "../../lib/format.ts";
 import { search } from "../../lib/search.ts";
@@ -10,12 +10,13 @@ import "./access.css";
 const SHORT_LIST = 6;
 
 interface Props {
+  legend: string;
   vms: readonly { id: string; name: string; tags?: string[] }[];
   access: Access;
   onChange: (access: Access) => void;
 }
 
-export function VmAccess({ vms, access, onChange }: Props) {
+export function VmAccess({ legend, vms, access, onChange }: Props) {
   const [query, setQuery] = useState("");
   const shown = search(vms, query, ({ name, tags }) => [name, ...(tags ?? [])].join(" "));
   const allChosen = shown.every(({ id }) => access[id]);
@@ -25,7 +26,7 @@ export function VmAccess({ vms, access, onChange }: Props) {
 
   return (
     <fieldset class="vm-access stack">
-      <legend>What this person can use</legend>
+      <legend>{legend}</legend>
       {vms.length > SHORT_LIST && (
         <div class="row">
           <Search label="Filter the VMs" value={query} onInput={setQuery} />

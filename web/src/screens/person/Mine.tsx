@@ -7,6 +7,7 @@ import { useGet, useTick } from "../../store/hooks.ts";
 import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui/index.ts";
 import { Toasts } from "../../ui/Toasts.tsx";
 import { Console, type ConsoleKind } from "../console/Console.tsx";
+import { throughTeams } from "../people/access.ts";
 import { isShare } from "../shared/apps.ts";
 import { Trust } from "../shared/Trust.tsx";
 import { TunnelHints } from "../shared/TunnelHints.tsx";
@@ -71,6 +72,7 @@ function All({ id, name, locked, https, vms }: Me) {
               <Address vm={vm} />
             </p>
           )}
+          {vm.teams && vm.teams.length > 0 && <p class="hint">You have access {throughTeams(vm.teams.map((team) => team.name))}.</p>}
           {vm.app && <MyApp vm={vm} person={id} />}
           {vm.operate && (
             <div class="row">

@@ -6,8 +6,9 @@ import { AppAddress } from "../app/AppAddress.tsx";
 import { LoginsDialog } from "../app/Logins.tsx";
 import type { Reachable } from "../app/office.ts";
 import { Buttons, EntryFacts, EntryName } from "../app/Parts.tsx";
-import { ACCESS_WORDS, accessOf } from "../app/status.ts";
+import { ACCESS_WORDS, accessOf, type Entry, grantingTeams } from "../app/status.ts";
 import { type AppVm, useApp } from "../app/useApp.ts";
+import { throughTeams } from "../people/access.ts";
 import { isShare } from "../shared/apps.ts";
 import { Opens } from "../shared/Opens.tsx";
 
@@ -16,6 +17,10 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
   const entries = app.status?.entries.filter(({ kind }) => kind !== "login") ?? [];
   const title = `Your login for ${displayName(vm)}`;
   const login = (close: () => void) => <LoginsDialog title={title} app={app} person={person} onClose={close} />;
+  const permission = (entry: Entry) => {
+    const teams = app.status ? grantingTeams(app.status, entry, person) : [];
+    return ACCESS_WORDS[accessOf(entry, person)] + (teams.length > 0 ? `, ${throughTeams(teams)}` : "");
+  };
   return (
     <>
       {entries.length > 0 && (
@@ -23,7 +28,7 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
           {entries.map((entry) => (
             <li key={`${entry.kind} ${entry.name}`}>
               <EntryName entry={entry} />
-              <span class="hint">{entry.kind === "home" ? "Your personal folder" : ACCESS_WORDS[accessOf(entry, person)]}</span>
+              <span class="hint">{entry.kind === "home" ? "Your personal folder" : permission(entry)}</span>
               <EntryFacts entry={entry} />
               <ActionsOf app={app} subject={entry} />
             </li>
