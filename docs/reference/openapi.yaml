@@ -2030,13 +2030,18 @@ paths:
       operationId: vm_app_read
       x-from: members
       summary: Runs one of the app's actions that only read
-      description: The action must be `folder-files`, `version-list`, `version-files` or `rollback-preview`, and receives the parameters as its fields. Unlike a POST, this does not need a new passkey approval for each request.
+      description: The action must be `folder-files`, `version-list`, `version-files`, `rollback-preview` or `folder-log`, and receives the parameters as its fields. Unlike a POST, this does not need a new passkey approval for each request.
       parameters:
         - { name: path, in: query, required: true, schema: { type: string }, description: "`FOLDER/PATH`, which is split into the fields `name` and `path`" }
         - { name: version, in: query, schema: { type: string } }
         - { name: backup, in: query, schema: { type: string } }
         - { name: search, in: query, schema: { type: string }, description: Up to 80 bytes }
         - { name: recursive, in: query, schema: { type: boolean } }
+        - { name: login, in: query, schema: { type: string } }
+        - { name: change, in: query, schema: { type: string }, description: "`created`, `changed`, `renamed` or `deleted`" }
+        - { name: since, in: query, schema: { type: integer }, description: Unix seconds }
+        - { name: until, in: query, schema: { type: integer }, description: Unix seconds }
+        - { name: cursor, in: query, schema: { type: string }, description: The `next` value of the previous page }
       responses:
         "200":
           description: The app's response

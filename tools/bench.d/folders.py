@@ -14,11 +14,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 import folders_import
+import folders_log
 import folders_rollback
 from common import MIB, report, results
 
 FILES, DIRECTORIES, VERSIONS = 10000, 20, 30
-PARTS = "share", "import", "rollback"
+PARTS = "share", "import", "rollback", "log"
 SOURCE = Path("/run/office")
 VOLUME = Path("/srv/folders")
 SHARES = {"plain": Path("/srv/plain"), "Shared": VOLUME / "data/Shared"}
@@ -118,6 +119,8 @@ def main() -> int:
         folders_import.measure(options.login)
     if "rollback" in options.only:
         folders_rollback.measure(options.login)
+    if "log" in options.only:
+        folders_log.measure(options.login)
 
     if options.json:
         print(json.dumps({"schema": 1, "bench": "folders", "results": results}))

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FOLDERS } from "../../tests/browser/stand-in/app-status.ts";
 import type { Backup } from "../src/api/schema.ts";
+import { logOptions, NO_FILTER } from "../src/screens/app/changes.ts";
 import { backupStates, diskFolder, itemFields, onDisk, readUrl, suggestedState, versionStates } from "../src/screens/app/states.ts";
 import { type Entry, upgradeGains } from "../src/screens/app/status.ts";
 import { recentJob } from "../src/screens/app/versions.ts";
@@ -63,6 +64,11 @@ test("an item is found in a backup, even if its folder's directory has another n
   const folder = diskFolder(["anna", "Offers"], "/srv/folders/data/homes/5f/Offers");
   assert.equal(onDisk(folder, ["anna", "Notes", "a.txt"]), "/srv/folders/data/homes/5f/Notes/a.txt");
   assert.deepEqual(itemFields(["anna", "Notes", "a.txt"]), { name: "anna", path: "Notes/a.txt" });
+});
+
+test("a search of the change log includes the last minute of its period, and leaves out what is empty", () => {
+  const options = logOptions({ ...NO_FILTER, since: "2026-03-09T08:00", until: "2026-03-10T18:00" });
+  assert.equal(readUrl("a", "folder-log", [], options), `/v1/vms/a/app/folder-log?path=%2F&since=${at(9, 8) / 1000}&until=${NOW / 1000 + 59}`);
 });
 
 test("an upgrade is offered with exactly what the recipe does not have", () => {

@@ -10,13 +10,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import address, common, convert, folders, people, recycle, scanners, scrub, sizes, store, versions, volume
+from .changes import search
 from .common import Command, Json, Refused, Request
 from .incoming import jobs, restore
-from .recovery import access, alarms, browse, download, fetched, rollback, suspensions, watch, worker
+from .recovery import access, alarms, browse, download, exemptions, fetched, rollback, suspensions, watch, worker
 
 # Each may have status(), a cheap problems(), ACTIONS and COMMANDS. The pool sees only the first three problems.
 MODULES = [alarms, volume, convert, folders, people, address, sizes, versions, recycle, jobs, restore, watch, browse,
-           download, rollback, fetched, worker, scanners, scrub, suspensions, access]
+           download, rollback, fetched, worker, scanners, scrub, suspensions, access, search, exemptions]
 ACTIONS_OF_PEOPLE = {"password-reset"}
 FAILURES = (Refused, OSError, subprocess.SubprocessError)
 

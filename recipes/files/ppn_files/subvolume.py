@@ -14,6 +14,12 @@ BTRFS_IOC_INO_LOOKUP = 0xD0009412
 SUBVOL_INFO = struct.Struct("=Q336xQQ144x")
 INO_LOOKUP = struct.Struct("=QQ4080x")
 INO_LOOKUP_PATH = 16  # offset
+BTRFS_IOC_TREE_SEARCH = 0xD0009411
+SEARCH_KEY = struct.Struct("=7Q3I4028x")  # the tree; ranges of inode, offset, transaction and type; a count
+FOUND_NAME = struct.Struct("=64xI52xQ16xH")  # the count, the parent's inode, and the length of the name that follows
+INODE_REF = 12
+TOP_INODE = 256
+ANY = 2**64 - 1
 
 
 class Info(NamedTuple):
@@ -48,3 +54,14 @@ def path_of_inode(volume: int, tree: int, inode: int) -> str:
     except OSError:
         return ""
     return os.fsdecode(bytes(arguments[INO_LOOKUP_PATH:arguments.index(0, INO_LOOKUP_PATH)])).rstrip("/")
+
+
+def name_of_directory(volume: int, tree: int, inode: int) -> tuple[int, bytes] | None:
+    """Return the inode of a directory's parent, and its name there, unless it cannot be found."""
+    arguments = bytearray(SEARCH_KEY.pack(tree, inode, inode, 0, ANY, 0, ANY, INODE_REF, INODE_REF, 1))
+    try:
+        fcntl.ioctl(volume, BTRFS_IOC_TREE_SEARCH, arguments)
+    except OSError:
+        return None
+    count, parent, length = FOUND_NAME.unpack_from(arguments)
+    return (parent, bytes(arguments[FOUND_NAME.size:FOUND_NAME.size + length])) if count else None

@@ -18,6 +18,8 @@ void app_print_status(const struct cli *cli, const json_t *status);
 void app_print_entries(const struct cli *cli, const json_t *status, const char *except);
 /* Prints the entries and the files in an action's answer. */
 void app_print_lists(const json_t *result);
+/* Prints entries of the change log of shared folders, which come newest first. */
+void app_print_log(const json_t *entries);
 void app_print_jobs(const json_t *status);
 void app_print_result(const json_t *result);
 void app_print_logins(const json_t *logins);

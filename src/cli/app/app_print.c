@@ -175,6 +175,55 @@ void app_print_lists(const json_t *result)
         print_line("... and %lld more", (long long)cli_number(result, "omitted", 0));
 }
 
+static const json_t *fact_of(const json_t *entry, const char *name)
+{
+    return ppn_json_item(json_object_get(entry, "facts"), "name", name);
+}
+
+static const char *fact_text(const json_t *entry, const char *name)
+{
+    return cli_text(fact_of(entry, name), "value");
+}
+
+static struct os_time_text fact_time(const json_t *entry, const char *name)
+{
+    int64_t seconds = (uint32_t)cli_number(fact_of(entry, name), "value", 0);
+    return os_time_text(1000 * seconds, OS_TIME_SECOND);
+}
+
+/* A table would cut off long paths. */
+static void print_log_row(const char *time, const char *login, const char *change,
+                          const char *version, const char *text, const char *joint,
+                          const char *more)
+{
+    print_line("%-19s  %-12s  %-7s  %-14s  %s%s%s", time, login[0] != '\0' ? login : "-", change,
+               version[0] != '\0' ? version : "-", text, more[0] != '\0' ? joint : "", more);
+}
+
+static void print_log_entry(const json_t *entry)
+{
+    struct os_time_text time = fact_time(entry, "time"), since = fact_time(entry, "since");
+    const char *login = fact_text(entry, "login"), *path = cli_text(entry, "name");
+    const char *earlier = fact_text(entry, "version-path");
+    if (ppn_json_is(entry, "kind", "gap")) {
+        print_log_row(time.text, login, "gap", "", fact_text(entry, "note"), " It began at ",
+                      fact_of(entry, "since") != NULL ? since.text : "");
+        return;
+    }
+
+    print_log_row(time.text, login, cli_text(entry, "kind"), fact_text(entry, "version"), path,
+                  " -> ", fact_text(entry, "to"));
+    if (earlier[0] != '\0' && strcmp(earlier, path) != 0)
+        print_line("%60sin that version: %s", "", earlier);
+}
+
+void app_print_log(const json_t *entries)
+{
+    print_log_row("TIME", "LOGIN", "CHANGE", "VERSION BEFORE", "PATH", "", "");
+    for (size_t i = json_array_size(entries); i-- > 0;)
+        print_log_entry(json_array_get(entries, i));
+}
+
 static void print_action(const json_t *action)
 {
     const json_t *field, *choice;

@@ -6,6 +6,7 @@
 
 #include "cli/admin/cli_people.h"
 #include "cli/app/app_client.h"
+#include "cli/app/folder_log.h"
 #include "cli/app/folder_versions.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
@@ -191,14 +192,15 @@ static int change(struct cli *cli, const char *action)
     return code;
 }
 
-static int run_version_verb(struct cli *cli)
+static int run_other_verb(struct cli *cli,
+                          int (*run)(struct cli *cli, const char *vm, const json_t *status))
 {
     int code;
     if (json_object_size(typed_rights) > 0 || json_object_size(cli->body) > 0)
         return cli_usage(cli, "%s does not change a folder's settings; use change", cli->args[0]);
 
     json_auto_t *status = get_status(cli, &code);
-    return cli_finish(status != NULL ? folder_versions_run(cli, vm, status) : code);
+    return cli_finish(status != NULL ? run(cli, vm, status) : code);
 }
 
 static int run_folder(struct cli *cli)
@@ -211,12 +213,17 @@ static int run_folder(struct cli *cli)
     bool limits = json_object_get(cli->body, "quota") != NULL;
     if (limits && !app_is_among(verb, "add change"))
         return cli_usage(cli, "--quota applies only to add and change");
-    if (folder_versions_check(cli) != CLI_OK)
+    if (cli->arg_count < 2 && strcmp(verb, "log") != 0)
+        return cli_usage(cli, "expected a subcommand and the name of a folder");
+    if (folder_versions_check(cli) != CLI_OK || folder_log_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (app_is_among(verb, FOLDER_VERSION_VERBS))
-        return run_version_verb(cli);
+        return run_other_verb(cli, folder_versions_run);
+    if (app_is_among(verb, FOLDER_LOG_VERBS))
+        return run_other_verb(cli, folder_log_run);
     if (!app_is_among(verb, "add change rm restore"))
-        return cli_usage(cli, "expected add, change, rm, restore, versions, rollback or purge");
+        return cli_usage(cli, "expected add, change, rm, restore, versions, rollback, purge, log, "
+                              "exempt or unexempt");
     if (grants && !app_is_among(verb, "add change"))
         return cli_usage(cli, "permissions apply only to add and change");
     if (renames && !app_is_among(verb, "change restore"))
@@ -248,6 +255,7 @@ static const struct cli_option options[] = {
     {"--name NAME", "with change or restore: rename the folder", .key = "new_name",
      .error = "a name must be UTF-8"},
     {.include = folder_version_options},
+    {.include = folder_log_options},
     {.include = vm_option},
     {0}};
 
@@ -255,13 +263,18 @@ CLI_COMMAND(
     cli_folder, "folder",
     "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME | "
     "versions NAME[/PATH] [--at WHEN [--download]] | rollback NAME[/PATH] --to WHEN [OPTION]... | "
-    "rollback NAME[/PATH] --undo | purge NAME/PATH",
+    "rollback NAME[/PATH] --undo | purge NAME/PATH | log [NAME[/PATH]] [OPTION]... | "
+    "exempt NAME --login USER | unexempt NAME --login USER",
     "Adds, changes, removes or rolls back a shared folder", .run = run_folder, .options = options,
-    .arguments = {2, 2, "add change rm restore " FOLDER_VERSION_VERBS},
+    .arguments = {1, 2, "add change rm restore " FOLDER_VERSION_VERBS " " FOLDER_LOG_VERBS},
     .note = "People you do not name keep their permissions. Giving someone access to a "
             "folder also gives them access to the app. The rm subcommand does not delete "
-            "files immediately, so you can undo it with restore.",
+            "files immediately, so you can undo it with restore. The log subcommand shows who "
+            "changed which file, and exempt lets one login change many files in one folder without "
+            "raising the ransomware alarm.",
     .examples = "ppn folder add payroll --write anna --read ben\n"
                 "ppn folder change payroll --none ben\n"
                 "ppn folder rm payroll\n"
-                "ppn folder rollback Shared/Offers --to 2026-01-31\n");
+                "ppn folder rollback Shared/Offers --to 2026-01-31\n"
+                "ppn folder log Shared --search offer --change deleted\n"
+                "ppn folder exempt Backups --login anna\n");

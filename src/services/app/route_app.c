@@ -181,7 +181,7 @@ const struct node_action node_action_app_action = {
 static bool only_reads(const char *action)
 {
     static const char *const names[] = {"folder-files", "version-list", "version-files",
-                                        "rollback-preview"};
+                                        "rollback-preview", "folder-log"};
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         if (strcmp(action, names[i]) == 0)
             return true;
@@ -193,7 +193,8 @@ static bool only_reads(const char *action)
  * parameter can be long enough for it. */
 static json_t *body_from_query(const struct api_request *request, const char *path)
 {
-    static const char *const texts[] = {"version", "backup", "search"};
+    static const char *const texts[] = {"version", "backup", "search", "login",
+                                        "change",  "since",  "until",  "cursor"};
     const char *recursive = api_request_parameter(request, "recursive");
     size_t name_size = strcspn(path, "/");
     json_auto_t *fields =

@@ -1,11 +1,11 @@
 // Browses and restores shared files against the stand-in, at a phone's width. folders-phone.ts does so with the real recipe.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import type { AppStatus } from "../../../web/src/screens/app/status.ts";
 import { FOLDERS, PERSON } from "../stand-in/app-status.ts";
 import { SIZES } from "../lib/chromium.ts";
-import { link, pictures } from "./folders-tools.ts";
+import { administer, link, pictures } from "./folders-tools.ts";
 import { button, confirm, posted, visit } from "../lib/lab.ts";
 import { makeScene } from "../stand-in/scenes.ts";
 import { StandIn } from "../stand-in/stand-in.ts";
@@ -22,7 +22,16 @@ const refusal = (code: string) => ({ status: 403, json: { error: { code, message
 /** What the app reports, or the code with which each GET is refused. */
 const app: { status: AppStatus; refuses?: string } = { status: FOLDERS };
 
-function answer(action: string, item: string): object {
+const facts = (values: Record<string, string | number>) => Object.entries(values).map(([name, value]) => ({ name, value }));
+const DELETION = {
+  kind: "deleted",
+  name: `Shared/${OFFER}`,
+  facts: facts({ time: YESTERDAY + 60, login: "jurgen", version: String(YESTERDAY), "version-path": `Shared/${OFFER}` }),
+};
+const LOG_START = { kind: "gap", name: "start", facts: facts({ time: YESTERDAY, note: "The log begins here." }) };
+
+function answer(action: string, item: string, cursor: string | null): object {
+  if (action === "folder-log") return cursor === "5" ? { entries: [LOG_START] } : { entries: [DELETION], next: "5" };
   const version = { kind: "version", name: "7", facts: [{ name: "saved", value: YESTERDAY }] };
   if (action === "version-list") return { entries: [version], path: `/srv/folders/data/${item}` };
   if (action === "rollback-preview") return { reverted: 1, restored: 0, removed: 0, unchanged: 0 };
@@ -39,7 +48,7 @@ async function fakeApp(page: Page): Promise<void> {
     const { pathname, searchParams } = new URL(route.request().url());
     if (pathname.endsWith("/login-resume")) app.status = FOLDERS;
     if (app.refuses && route.request().method() === "GET") return route.fulfill(refusal(app.refuses));
-    return route.fulfill({ json: answer(pathname.split("/").at(-1) ?? "", searchParams.get("path") ?? "") });
+    return route.fulfill({ json: answer(pathname.split("/").at(-1) ?? "", searchParams.get("path") ?? "", searchParams.get("cursor")) });
   });
   await page.route(/\/download\?/, (route) => route.fulfill({ body: "contents" }));
 }
@@ -71,6 +80,58 @@ async function restoreByKeyboard(page: Page): Promise<void> {
   await pictures(page, "restore");
   assert.deepEqual(await posted(page, "Restore", "/folder-rollback"), { fields: { name: "Shared", path: OFFER, version: "7" } });
   await page.getByText("You are looking at").waitFor({ state: "detached" });
+}
+
+async function searchLog(page: Page): Promise<void> {
+  const queryOf = async (action: string, control: Locator) => {
+    const [asked] = await Promise.all([page.waitForRequest(new RegExp(`/${action}\\?`)), control.click()]);
+    return Object.fromEntries(new URL(asked.url()).searchParams);
+  };
+  await reopen(page, { status: FOLDERS });
+  assert.deepEqual(await queryOf("folder-log", button(page, "Change log")), { path: "/" });
+  await page.getByText(/^Deleted\s+by jurgen/).waitFor();
+
+  await page.getByLabel("Part of a name").fill("100% final");
+  await page.getByRole("combobox", { name: "Login" }).selectOption("jurgen");
+  await page.getByRole("combobox", { name: "Change" }).selectOption("Deleted");
+  const wanted = { path: "/", search: "100% final", login: "jurgen", change: "deleted" };
+  assert.deepEqual(await queryOf("folder-log", button(page.getByRole("dialog"), "Search")), wanted);
+  assert.deepEqual(await queryOf("folder-log", button(page, "Show older changes")), { ...wanted, cursor: "5" });
+  await page.getByText("The log begins here.").waitFor();
+  await pictures(page, "log");
+
+  assert.deepEqual(await queryOf("version-files", link(page, "Version before")), { path: `Shared/${OFFER}`, version: String(YESTERDAY) });
+  await button(page, "Restore this file").waitFor();
+
+  // A machine on 0.6.0 refuses the GET.
+  app.refuses = "invalid";
+  const [asked] = await Promise.all([page.waitForRequest(/\/folder-log$/), button(page, "Change log").click()]);
+  assert.partialDeepStrictEqual(asked.postDataJSON(), { fields: { name: "Shared", path: OFFER } });
+  await link(page, "Version before").waitFor();
+  await button(page, "Close").click();
+
+  await reopen(page, { status: { ...FOLDERS, actions: FOLDERS.actions.filter(({ name }) => name !== "folder-log") } });
+  await page.getByText("It adds a log of who changed which file").waitFor();
+  assert.equal(await button(page, "Change log").count(), 0);
+}
+
+async function exemptLogin(page: Page): Promise<void> {
+  const choice = (name: string, label: string, value: string) => ({ name, label, type: "choice", choose: true, choices: [{ value }] });
+  const fields = [choice("name", "Login", "jurgen"), choice("folder", "Folder", "payroll")];
+  const actions = [...FOLDERS.actions, { name: "alarm-exempt", label: "Add an exemption", kind: "exemption", fields }];
+  const exemption = { kind: "exemption", name: "jurgen", facts: facts({ folder: "Shared" }) };
+  await reopen(page, { status: { ...FOLDERS, actions, entries: [...FOLDERS.entries, exemption] } });
+  await administer(page);
+
+  await button(page, "Add an exemption").click();
+  await page.getByRole("combobox", { name: "Login" }).selectOption("jurgen");
+  await page.getByRole("combobox", { name: "Folder" }).selectOption("payroll");
+  assert.deepEqual(await posted(page.getByRole("dialog"), "Add an exemption", "/alarm-exempt"), { fields: { name: "jurgen", folder: "payroll" } });
+  await pictures(page, "exemptions");
+
+  const remove = button(page, "Remove the exemption of jurgen in Shared");
+  const [asked] = await Promise.all([page.waitForRequest(/\/alarm-unexempt$/), remove.click()]);
+  assert.deepEqual(asked.postDataJSON(), { fields: { name: "jurgen", folder: "Shared" } });
 }
 
 async function olderApp(page: Page): Promise<void> {
@@ -149,6 +210,8 @@ await visit("n1", async (here) => {
   // The fake clock cannot cancel a timer that was set before it, so the event stream's watchdog would fire and reconnect.
   await page.reload();
   await here.step("a file is downloaded, and restored to yesterday", () => restoreByKeyboard(page));
+  await here.step("the change log leads to the version before a deletion", () => searchLog(page));
+  await here.step("a login is exempted from the alarm in one folder", () => exemptLogin(page));
   await here.step("an older app still shows its versions", () => olderApp(page));
   await here.step("an alarm whose steps need the passkey offers it", () => alarmBehindPasskey(page));
   await here.step("without an approval to read, the folders stay and a suspension is shown", () => expiredApproval(page));

@@ -42,6 +42,7 @@ export const FOLDERS: AppStatus = {
     { name: "folder-rollback", label: "Roll back", kind: "version", entry: true, help: "You can undo the rollback." },
     { name: "folder-files", label: "List the current files", kind: "version", entry: true },
     { name: "version-files", label: "List the files in a version", kind: "version", entry: true },
+    { name: "folder-log", label: "Search the change log", kind: "version", entry: true },
     { name: "password-reset", label: "New password", kind: "login", entry: true },
     { name: "import-usb", label: "Copy from a USB disk", kind: "import", fields: [{ name: "disk", label: "Disk", type: "choice" }] },
     { name: "import-repeat", label: "Copy again", kind: "import", entry: true },

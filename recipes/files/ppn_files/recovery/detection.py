@@ -10,7 +10,7 @@ Invariant: for every change that an alarm counts, it holds the last version that
 """
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import NamedTuple
 
 from ..common import Json
@@ -62,15 +62,19 @@ class Detector:
     counted: set[int]
     count_files: Callable[[int, str], int]  # in a version and a directory; it may stop above 2 * MANY_FILES
     inboxes: frozenset[str] = frozenset()  # the directories that scanners fill, and that people empty every day
+    exempt: Container[tuple[str, str]] = frozenset()  # pairs of a login and a directory whose changes do not count
 
     def add(self, login: str, change: Change) -> None:
         """Record a change, and raise or extend the login's alarm if necessary."""
+        if (login, change.directory) in self.exempt:
+            return
         if login in self.alarms and abs(change.time - self.alarms[login]["last"]) < PAUSE_S:
             self._count(login, change)
             return
 
         # A clock that goes back must not keep old changes in the window for years.
-        window = [old for old in self.recent.get(login, []) if abs(change.time - old.time) <= WINDOW_S]
+        window = [old for old in self.recent.get(login, []) if abs(change.time - old.time) <= WINDOW_S
+                  and (login, old.directory) not in self.exempt]
         window = self.recent[login] = with_change(window, change)
 
         lost = [old for old in window if old.lost_bytes]

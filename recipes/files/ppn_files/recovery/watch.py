@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: ISC
-"""Watches the volume with fanotify, and passes on each change that Samba makes to a file that a version has.
+"""Watches the volume with fanotify, and passes Samba's changes on to the change log and to the detector.
+
+The detector gets only changes to files that a version has.
 
 An event names a process and an inode. Samba records each process's login in SESSIONS (see smb.conf), and the version
 still has the inode's path, even after the file is renamed or deleted. A new version is an event in the same queue, so
@@ -7,15 +9,12 @@ each change is compared with the version that preceded it, however late it is re
 """
 
 import contextlib
-import ctypes
-import fnmatch
 import functools
 import itertools
 import os
-import re
 import select
 import shutil
-import struct
+import signal
 import subprocess
 import sys
 import time
@@ -23,47 +22,32 @@ import zlib
 from collections.abc import Iterator
 
 from .. import common, samba, store, subvolume, versions, volume
-from ..common import DATA, VERSIONS, VOLUME, Command, Json
-from ..incoming.writer import LIBC, check
-from ..model import HOMES
-from . import alarms, loss
+from ..changes import entries, storage
+from ..common import DATA, VOLUME, Command, Json
+from . import alarms, events, exemptions, loss
 from .detection import MANY_FILES, Change, Detector
+from .events import FAN_CREATE, FAN_DELETE, FAN_DELETE_SELF, FAN_MODIFY, FAN_ONDIR, FAN_Q_OVERFLOW, FAN_RENAME, Event
 
 SESSIONS = common.LOCKS / "sessions"  # has a directory PID/LOGIN for each session
 HEARTBEAT = common.LOCKS / "watching"
 BATCH_S = 0.25  # while an event waits, the kernel merges further writes to the same file into it
+BUSY_EVENTS = 2000  # after a batch of so many, the next is read at once
 SAVE_S = 2
 TIDY_S = 30
 SILENT_S = 300
-QUEUE_BYTES = 2 << 20  # more than the kernel's queue of 16,384 events
 PENDING_MAX = 100_000
-UNIMPORTANT = re.compile("|".join(map(fnmatch.translate, [*samba.TEMPORARY.split(), ".DS_Store", "Thumbs.db"])))
-
-FAN_CLOEXEC, FAN_NONBLOCK, FAN_REPORT_FID = 0x1, 0x2, 0x200
-FAN_MARK_ADD, FAN_MARK_FILESYSTEM = 0x1, 0x100
-FAN_MODIFY, FAN_CREATE, FAN_DELETE_SELF, FAN_MOVE_SELF = 0x2, 0x100, 0x400, 0x800
-FAN_Q_OVERFLOW, FAN_ONDIR = 0x4000, 0x40000000
-EVENT = struct.Struct("=I4xQ4xi")  # length, mask, pid
-FILE_ID = struct.Struct("=20xQQI")  # inode, subvolume, the transaction that created the inode
-
-
-def events(data: bytes) -> Iterator[tuple[int, ...]]:
-    """Yield each event's mask and pid, followed by the fields of FILE_ID."""
-    offset = 0
-    while offset < len(data):
-        length, mask, pid = EVENT.unpack_from(data, offset)
-        has_file = length >= EVENT.size + FILE_ID.size
-        yield mask, pid, *(FILE_ID.unpack_from(data, offset + EVENT.size) if has_file else (0, 0, 0))
-        offset += length
+UNSAVED_ENTRIES_MAX = 20_000
+COUNTED = FAN_MODIFY | FAN_RENAME | FAN_DELETE_SELF
+LOGGED = ((FAN_CREATE, entries.CREATED), (FAN_MODIFY, entries.CHANGED), (FAN_RENAME, entries.RENAMED),
+          (FAN_DELETE, entries.DELETED))  # in the order in which merged events have happened
 
 
 def folder_of(path: str) -> str:
     """Return the directory of the folder that contains a file, or an empty string if the file does not matter."""
-    parts = path.split("/")
-    depth = 2 if parts[0] == HOMES else 1
-    if len(parts) <= depth or path[0] == "." or parts[depth] == common.RECYCLE_BIN or UNIMPORTANT.match(parts[-1]):
+    directory, parts = entries.split_path(path)
+    if not parts or path[0] == "." or parts[0] == common.RECYCLE_BIN or entries.UNIMPORTANT.match(parts[-1]):
         return ""
-    return "/".join(parts[:depth])
+    return directory
 
 
 @functools.lru_cache(256)
@@ -87,7 +71,7 @@ def inboxes() -> frozenset[str]:
 def logins_of(pid: int) -> list[str]:
     """Return the logins that a process serves. Imports, rollbacks and timers have none."""
     try:
-        return [name.lower() for name in os.listdir(SESSIONS / str(pid))]
+        return sorted({name.lower() for name in os.listdir(SESSIONS / str(pid))})
     except FileNotFoundError:
         return []
 
@@ -101,46 +85,83 @@ def snapshots() -> dict[subvolume.Info, int]:
     return dict(sorted(found.items(), key=lambda item: item[0].created))
 
 
+def is_in_version(version: int, path: str) -> bool:
+    """Tell whether a version has a path of the change log."""
+    return os.path.lexists(f"{versions.path_of(version)}{path}")
+
+
+def last_transaction() -> int:
+    """Return the last transaction that changed the data. Any later change gets a higher number."""
+    with contextlib.suppress(subprocess.SubprocessError):  # A damaged volume must still be watched.
+        volume.sync()  # a write counts as a change only once it has left the cache
+        changed = subvolume.info(DATA).changed
+        volume.sync()
+        return changed
+    return 0
+
+
 class Watcher:
     """The event queue, and the changes that have been read from it but are not yet saved."""
 
     def __init__(self) -> None:
-        self.queue = LIBC.fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK | FAN_REPORT_FID, os.O_RDONLY)
-        check(min(self.queue, 0))
-        self.data_tree = subvolume.info(DATA).tree
+        self.queue = events.Queue()
         self.pending: dict[tuple[str, str, str], tuple[int, int]] = {}  # login, directory, path: time, subvolume
         self.counted: set[int] = set()
+        self.version_of: dict[int, int] = {}  # by subvolume
+        self.earlier = self.list_versions()  # the versions that precede the next event, oldest first
 
-        self.subscribe()
-        self.earlier = list(snapshots())  # the versions that precede the next event, oldest first
+        self.read_at = int(time.time())  # all events from before this time have been handled
+        self.recorder = entries.Recorder(is_in_version)
+        self.log = storage.Writer(last_transaction())
 
-    def subscribe(self) -> None:
-        """Ask for events. This is repeated, because an unmount silently ends the subscription."""
-        common.need_volume()
-        for flags, mask, path in ((FAN_MARK_FILESYSTEM, FAN_MODIFY | FAN_MOVE_SELF | FAN_DELETE_SELF, VOLUME),
-                                  (0, FAN_CREATE | FAN_ONDIR, VERSIONS)):
-            check(LIBC.fanotify_mark(self.queue, FAN_MARK_ADD | flags, ctypes.c_uint64(mask), -1, bytes(path)))
+    def list_versions(self) -> list[subvolume.Info]:
+        """Return the versions that exist, oldest first."""
+        existing = snapshots()
+        self.version_of = {snapshot.tree: version for snapshot, version in existing.items()}
+        return list(existing)
 
-    def read(self) -> None:
-        """Empty the queue."""
-        try:
-            data = os.read(self.queue, QUEUE_BYTES)
-        except BlockingIOError:
-            return
-
-        logins = functools.cache(logins_of)
+    def read(self) -> int:
+        """Handle the events that are waiting, and count them."""
+        began = int(time.time())
+        self.queue.fill()
+        count, logins = len(self.queue.backlog), functools.cache(logins_of)
         with subvolume.opened(VOLUME) as descriptor:
-            for mask, pid, inode, tree, created in events(data):
-                if mask & FAN_Q_OVERFLOW:
-                    self.earlier = list(snapshots())
-                elif mask & FAN_CREATE:
+            for _ in range(count):
+                event = self.queue.take()
+                if event.mask & FAN_Q_OVERFLOW:
+                    self.log.mark_gap(self.read_at, "overflow")
+                    self.earlier = self.list_versions()
+                elif self.queue.is_new_version(event):
                     self.pass_version()
-                elif tree == self.data_tree and logins(pid):
-                    self.note(logins(pid), *self.find(descriptor, inode, created))
+                elif event.tree == self.queue.data_tree and logins(event.pid):
+                    self.handle(descriptor, event, logins(event.pid))
+
+        if count < events.BACKLOG_MAX:
+            self.read_at = began
+        return count
+
+    def handle(self, descriptor: int, event: Event, logins: list[str]) -> None:
+        """Pass on an event of a client."""
+        is_directory = bool(event.mask & FAN_ONDIR)
+        earlier_path, tree = self.find(descriptor, event.inode, event.created)
+        if earlier_path and event.mask & COUNTED and not is_directory:
+            self.note(logins, earlier_path, tree)
+
+        mask = event.mask & ~FAN_MODIFY if is_directory or event.mask & FAN_CREATE else event.mask
+        changes = [change for bit, change in LOGGED if mask & bit]
+        if not changes or not event.name:
+            return
+        path = self.queue.path_of(descriptor, event.name)
+        to = self.queue.path_of(descriptor, event.new_name) if event.new_name else ""
+        version = self.version_of.get(tree or (self.earlier[-1].tree if self.earlier else 0), 0)
+        moved_from = f"/{earlier_path}" if earlier_path not in ("", path[1:]) else ""
+        for change in changes:
+            self.recorder.add(entries.Entry(time.time_ns() // 1000, change, ",".join(logins), version, path, to,
+                                            moved_from), is_directory)
 
     def pass_version(self) -> None:
         """Add the next version to the earlier ones, and forget those that were removed."""
-        existing = list(snapshots())
+        existing = self.list_versions()
         passed = self.earlier[-1].created if self.earlier else 0
         self.earlier = existing[:1 + sum(each.created <= passed for each in existing)]
 
@@ -159,16 +180,23 @@ class Watcher:
             for login in logins:
                 self.pending.setdefault((login, directory, path), (int(time.time()), tree))
 
-    def save(self) -> None:
+    def save(self, transaction: int = 0) -> None:
+        """Save the log and the detector's state. A failure of one does not hold up the other."""
+        try:
+            self.log.save(self.recorder.take(), self.read_at, transaction)
+        finally:
+            self.detect()
+
+    def detect(self) -> None:
         """Give the pending changes to the detector. If its state cannot be saved, they stay pending."""
         if not self.pending:
             return
         version_of = {snapshot.tree: version for snapshot, version in snapshots().items()}
-        root_of = functools.cache(versions.path_of)
+        root_of, exempt = functools.cache(versions.path_of), exemptions.active()
 
         with alarms.change() as state:
             state["recent"] = {login: [Change(*row) for row in rows] for login, rows in state["recent"].items()}
-            detector = Detector(state["alarms"], state["recent"], self.counted, count_files, inboxes())
+            detector = Detector(state["alarms"], state["recent"], self.counted, count_files, inboxes(), exempt)
             for (login, directory, path), (when, tree) in self.pending.items():
                 if (version := version_of.get(tree)) is not None:
                     lost = loss.lost_bytes(root_of(version), path)
@@ -182,39 +210,51 @@ class Watcher:
         for path in ended:
             shutil.rmtree(path, ignore_errors=True)
 
-    def run(self) -> None:
-        """Watch until the process is stopped."""
+    def run(self, stop: int) -> None:
+        """Watch until the descriptor `stop` is readable."""
         save_at = tidy_at = 0.0
         while True:
-            now = time.monotonic()
+            now, count = time.monotonic(), 0
             try:
-                self.read()
-                if now >= save_at:
+                count = self.read()
+                if now >= save_at or len(self.recorder.pending) >= UNSAVED_ENTRIES_MAX:
                     save_at = now + SAVE_S
                     self.save()
                     HEARTBEAT.write_text(str(int(now)))
                 if now >= tidy_at:
                     tidy_at = now + TIDY_S
                     self.tidy()
-                    self.subscribe()
+                    self.queue.subscribe()
             except OSError as error:
                 self.counted.clear()
                 print(error, file=sys.stderr, flush=True)
 
-            select.select([self.queue], [], [], SAVE_S if self.pending else TIDY_S)
-            time.sleep(BATCH_S)
+            is_unsaved = self.pending or self.recorder.pending or self.log.is_behind()
+            timeout = 0 if self.queue.backlog else SAVE_S if is_unsaved else TIDY_S
+            if stop in select.select([self.queue.descriptor, stop], [], [], timeout)[0]:
+                return
+            if count < BUSY_EVENTS:
+                time.sleep(BATCH_S)
+
+    def finish(self) -> None:
+        """Save everything, so that the log has no gap if nothing changes until the next start."""
+        transaction = last_transaction()
+        self.save(transaction if self.read() < events.BACKLOG_MAX else 0)
 
 
 def watch(_: list[str]) -> None:
     """Run the service."""
     common.need_volume()
     with common.lock("watch"):
+        stop, stopper = os.pipe()
+        signal.signal(signal.SIGTERM, lambda *_: os.write(stopper, b"."))
         watcher = Watcher()
         # Connections that were opened under an earlier recipe have not recorded their logins.
         with contextlib.suppress(subprocess.SubprocessError):
             for pid, login, _shares in samba.sessions():
                 (SESSIONS / str(pid) / login).mkdir(parents=True, exist_ok=True)
-        watcher.run()
+        watcher.run(stop)
+        watcher.finish()
 
 
 def problems() -> list[Json]:
@@ -225,7 +265,7 @@ def problems() -> list[Json]:
             HEARTBEAT.write_text(str(now))
         if now - int(HEARTBEAT.read_text()) > SILENT_S and common.is_mounted():
             return [volume.problem("detection-stopped", "warning",
-                                   "The detection of ransomware and other mass changes has stopped. Restart the app.")]
+                                   "The change log and the detection of ransomware have stopped. Restart the app.")]
     return []
 
 

@@ -14,6 +14,14 @@ must_smb() { said=$(smb "$@") && lacks NT_STATUS <<<"$said" || fail "smbclient: 
 checksums() { (cd "$1" && { find . -type f -exec md5sum {} + && find . -mindepth 1 -printf '%p %u %m\n'; } | sort); } # DIRECTORY
 must_equal() { checksums "$1" | diff - "$2" || fail "$1 differs from $2"; }                                           # DIRECTORY CHECKSUMS
 
+start_watcher() { # sets $watcher
+    rm -f /run/shared-folders/watching
+    files watch &
+    watcher=$!
+    within 30 test -s /run/shared-folders/watching || fail "the watcher does not start"
+}
+stop_watcher() { kill "$watcher" && wait "$watcher" || fail "the watcher does not stop in good order"; }
+
 version_path() { date -u -d "@$1" "+$versions/@GMT-%Y.%m.%d-%H.%M.%S"; } # VERSION
 save_version() { # AGE; sets $version
     version=$(date -d "$1 ago" +%s)

@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Badge, Button, Card, toast } from "../../ui/index.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { ActionsOf } from "./Actions.tsx";
+import { ChangeLog } from "./ChangeLog.tsx";
 import { AlarmRollback } from "./Rollback.tsx";
 import { type Entry, factsLine } from "./status.ts";
 import type { App } from "./useApp.ts";
@@ -39,7 +40,7 @@ function Suspend({ app, login }: { app: App; login: string }) {
 
 function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
   return (
-    <Card title={`Mass change by ${alarm.name}`}>
+    <Card title={`Mass change by ${alarm.name}`} actions={<ChangeLog app={app} login={alarm.name} />}>
       <p class="muted">{factsLine(alarm.facts?.filter(({ name }) => name !== "folder" && name !== "remaining"))}</p>
       <ul class="rows">
         <li>
@@ -64,7 +65,7 @@ function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
           </div>
         </li>
         <li>
-          <Step title="3. Check the files, and dismiss the alarm" hint="If the change was intended, this is the only step that you need." />
+          <Step title="3. Check the files, and dismiss the alarm" hint="If the change was intended, this is the only step that you need. You can exempt a regular job under Administration." />
           <ActionsOf app={app} subject={alarm} />
         </li>
       </ul>

@@ -2,15 +2,17 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { bytes, dateTime } from "../../lib/format.ts";
+import { useRouteQuery } from "../../lib/route.ts";
 import { useLoad } from "../../store/hooks.ts";
 import { Button, Card, ErrorNote, Facts, FormDialog, Icon, Loading, Note, toast } from "../../ui/index.ts";
 import type { Listing } from "../shared/Files.tsx";
 import { Opens } from "../shared/Opens.tsx";
+import { ChangeLog } from "./ChangeLog.tsx";
 import { FileList } from "./FileList.tsx";
 import { downloadItem, listItem, useHistory, type View } from "./history.ts";
 import { HistoryTimeline } from "./HistoryTimeline.tsx";
 import { restoreVerb, RollbackDialog } from "./Rollback.tsx";
-import { type Item, itemFields, type State, suggestedState } from "./states.ts";
+import { type Item, itemFields, type State, suggestedState, versionState } from "./states.ts";
 import type { App } from "./useApp.ts";
 import { offers } from "./versions.ts";
 
@@ -134,6 +136,15 @@ function useBrowser(app: App, item: Item) {
   const pick = (state: State) => setChosen({ state, folder: history.folder });
   const first = hasNow || chosen ? undefined : suggestedState(history.states);
   useEffect(() => first && pick(first), [first?.id]);
+
+  // A link from the change log names a version. It applies once, so that the timeline can leave it again.
+  const [query, setQuery] = useRouteQuery();
+  useEffect(() => {
+    const version = new URLSearchParams(query).get("version");
+    if (!version) return;
+    pick(versionState(version));
+    setQuery("");
+  }, [query]);
   return { view, key, loaded, history, pick, onNow: hasNow ? () => setChosen(undefined) : undefined };
 }
 
@@ -168,6 +179,7 @@ export function Browser({ app, item, link }: Props) {
               Download
             </Button>
           )}
+          <ChangeLog app={app} item={item} />
           {isFolder && (
             <span class="narrow-only">
               <Button small icon="clock" onClick={() => timeline.current?.focus()}>

@@ -15,6 +15,7 @@ import { vmTabs } from "../vm/sections.ts";
 import { leadText } from "../vm/words.ts";
 import { Alarms } from "./Alarms.tsx";
 import { Browser } from "./Browser.tsx";
+import { ChangeLog } from "./ChangeLog.tsx";
 import { JobRow } from "./Jobs.tsx";
 import { AddressCard, FromBackup, Outdated } from "./Overview.tsx";
 import { AppProblems, Asking, Buttons, EntryFacts } from "./Parts.tsx";
@@ -53,8 +54,14 @@ function FolderRows({ status, kind, link }: { status: AppStatus; kind: string; l
 
 function FolderList({ vm, app, status, link }: { vm: Vm; app: App; status: AppStatus; link?: (item: Item) => string }) {
   const add = partOf(status, "folder").actions.filter(({ name }) => name === "folder-add");
+  const actions = (
+    <>
+      <ChangeLog app={app} />
+      <Buttons app={app} actions={add} />
+    </>
+  );
   return (
-    <Card title="Folders" actions={<Buttons app={app} actions={add} />}>
+    <Card title="Folders" actions={actions}>
       <FolderRows status={status} kind="folder" link={link} />
       {status.entries.some(({ kind }) => kind === "home") && (
         <>

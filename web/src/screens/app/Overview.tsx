@@ -16,6 +16,7 @@ import { usePorts } from "../vm/Address.tsx";
 import { DiskSpaceCard } from "../vm/DiskSpaceCard.tsx";
 import { portEndpoints } from "../vm/words.ts";
 import { AppAddress } from "./AppAddress.tsx";
+import { Exemptions } from "./Exemptions.tsx";
 import { FileCheck } from "./FileCheck.tsx";
 import { LoginsDialog } from "./Logins.tsx";
 import { ImportFiles } from "./ImportFiles.tsx";
@@ -218,7 +219,7 @@ export function Overview({ vm, app, closed }: Props & { closed: string | undefin
     return part && !isEmpty(part) ? part : undefined;
   };
   const [folders, versions, imports, other] = (["folder", "version", "import", "other"] as const).map(filled);
-  const [scanners, scrub] = [filled("scanner"), filled("scrub")];
+  const [scanners, scrub, exemptions] = [filled("scanner"), filled("scrub"), filled("exemption")];
   return (
     <>
       {app.status?.outdated && isShare(vm) && <Outdated vm={vm} />}
@@ -240,6 +241,7 @@ export function Overview({ vm, app, closed }: Props & { closed: string | undefin
         {imports && <ImportFiles vm={vm} app={app} part={imports} />}
         {scanners && <Scanners vm={vm} app={app} part={scanners} />}
         {scrub && <FileCheck app={app} part={scrub} />}
+        {exemptions && <Exemptions app={app} part={exemptions} />}
       </div>
       {other && (
         <Card title={`More about ${displayName(vm)}`}>

@@ -77,6 +77,7 @@ export const scanFolder = (entry: Entry): string | undefined => factOf(entry, "s
 const ADDED_FEATURES = [
   ["folder-files", "browsing and downloading the current files"],
   ["folder-quota", "ransomware alerts, folder rollback, size limits, scanner logins and checks for damaged files"],
+  ["folder-log", "a log of who changed which file, and exemptions from the ransomware alarm"],
 ] as const;
 
 /** What an upgrade of the shared folders would add. It is empty if they are up to date, or if the app has no folders. */
@@ -100,13 +101,13 @@ export function actionsOf(status: AppStatus, { actions = [] }: Entry | Job): App
 
 /** The part of a status that one card shows. It includes only actions that do not apply to an entry or a job. */
 export type Part = Pick<AppStatus, "facts" | "entries" | "actions" | "jobs">;
-export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "scanner" | "scrub" | "other";
+export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "scanner" | "scrub" | "exemption" | "other";
 
 function cardOfKind(kind = ""): CardName {
   if (kind === "alarm") return "login"; // The login card does not list entries, and each alarm gets its own card.
   if (kind === "home" || kind === "removed") return "folder";
   if (kind === "scrub" || kind === "damaged") return "scrub";
-  if (kind === "scanner" || kind === "address") return kind;
+  if (kind === "scanner" || kind === "address" || kind === "exemption") return kind;
   return kind === "folder" || kind === "login" || kind === "version" || kind === "import" ? kind : "other";
 }
 
