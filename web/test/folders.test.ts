@@ -68,7 +68,10 @@ test("an item is found in a backup, even if its folder's directory has another n
 
 test("a search of the change log includes the last minute of its period, and leaves out what is empty", () => {
   const options = logOptions({ ...NO_FILTER, since: "2026-03-09T08:00", until: "2026-03-10T18:00" });
-  assert.equal(readUrl("a", "folder-log", [], options), `/v1/vms/a/app/folder-log?path=%2F&since=${at(9, 8) / 1000}&until=${NOW / 1000 + 59}`);
+  assert.equal(
+    readUrl("a", "folder-log", [], options),
+    `/v1/vms/a/app/folder-log?path=%2F&since=${at(9, 8) / 1000}&until=${NOW / 1000 + 59}`,
+  );
 });
 
 test("an upgrade is offered with exactly what the recipe does not have", () => {

@@ -6,6 +6,7 @@
 #include "cli/common/cli_print.h"
 #include "lib/base/json.h"
 #include "lib/os/os_time_text.h"
+#include "services/app/core/recipe.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 10000 };
 

@@ -126,7 +126,9 @@ async function exemptLogin(page: Page): Promise<void> {
   await button(page, "Add an exemption").click();
   await page.getByRole("combobox", { name: "Login" }).selectOption("jurgen");
   await page.getByRole("combobox", { name: "Folder" }).selectOption("payroll");
-  assert.deepEqual(await posted(page.getByRole("dialog"), "Add an exemption", "/alarm-exempt"), { fields: { name: "jurgen", folder: "payroll" } });
+  assert.deepEqual(await posted(page.getByRole("dialog"), "Add an exemption", "/alarm-exempt"), {
+    fields: { name: "jurgen", folder: "payroll" },
+  });
   await pictures(page, "exemptions");
 
   const remove = button(page, "Remove the exemption of jurgen in Shared");

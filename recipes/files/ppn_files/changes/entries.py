@@ -50,7 +50,8 @@ def stamp_text(stamp: int) -> bytes:
 def to_line(entry: Entry) -> bytes:
     """Return an entry as it is stored."""
     paths = "\t".join([printable(path) if path else "" for path in entry[4:]])
-    return stamp_text(entry.stamp) + f"\t{entry.change}\t{printable(entry.login)}\t{entry.version}\t{paths}\t\n".encode()
+    columns = f"\t{entry.change}\t{printable(entry.login)}\t{entry.version}\t{paths}\t\n"
+    return stamp_text(entry.stamp) + columns.encode()
 
 
 def from_line(line: bytes) -> Entry | None:

@@ -73,7 +73,8 @@ def segments(login: str) -> list[Segment]:
             with contextlib.suppress(FileNotFoundError):
                 if name := SEGMENT_NAME.fullmatch(file.name):
                     about = file.stat()
-                    found.append(Segment(int(name[1]), int(name[2]), about.st_mtime_ns // 1000, about.st_size, file.path))
+                    found.append(Segment(int(name[1]), int(name[2]), about.st_mtime_ns // 1000, about.st_size,
+                                         file.path))
     return sorted(found)
 
 

@@ -141,7 +141,7 @@ class Queue:
                 return self.paths[inode] + path
             current = subvolume.name_of_directory(volume, self.data_tree, inode)
             self.fill()
-            name = self.old_names[inode][0] if inode in self.old_names else self.deleted.get(inode, current)
+            name = self.old_names[inode][0] if inode in self.old_names else self.deleted.get(inode) or current
             if name is None or len(path) > PATH_LENGTH_MAX:
                 return UNKNOWN + path
             inode, path = name[0], f"/{os.fsdecode(name[1])}{path}"

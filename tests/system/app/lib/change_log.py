@@ -44,9 +44,10 @@ def saves_are_summarised():
     assert len(recorded(write(0), write(299))) == 1
     for later in write(300), write(1, "ben"), write(1, version=2):
         assert len(recorded(write(0), later)) == 2
-    assert recorded((0, "renamed", "anna", 1, "/S/a.tmp", "/S/old"), (0, "renamed", "anna", 1, "/S/b.tmp", "/S/new")) == [
-        ("changed", "anna", "/S/old"), ("created", "anna", "/S/new")]
-    assert recorded((0, "created", "anna", 1, "/S/.::TMPNAME:D:1%2:a"), (0, "renamed", "anna", 1, "/S/.::TMPNAME:D:1%2:a", "/S/a"),
+    saves = (0, "renamed", "anna", 1, "/S/a.tmp", "/S/old"), (0, "renamed", "anna", 1, "/S/b.tmp", "/S/new")
+    assert recorded(*saves) == [("changed", "anna", "/S/old"), ("created", "anna", "/S/new")]
+    passing = "/S/.::TMPNAME:D:1%2:a"
+    assert recorded((0, "created", "anna", 1, passing), (0, "renamed", "anna", 1, passing, "/S/a"),
                     is_directory=True) == [("created", "anna", "/S/a")]
 
 
@@ -70,8 +71,8 @@ def all_pages(fields):
 def searches_match_a_model():
     """The entries span many segments, pages and batches, and the clock goes back twice."""
     search.PAGE, search.BATCH_BYTES, storage.SEGMENT_BYTES_MAX = 70, 30_000, 3000
-    entries = [Entry(NOW + at % 200 * SECOND + at, chance.choice(CHANGES), chance.choice(["anna", "ben", "anna,ben"]), 0,
-                     f"/Shared/{name()}") for at in range(500)]
+    entries = [Entry(NOW + at % 200 * SECOND + at, chance.choice(CHANGES), chance.choice(["anna", "ben", "anna,ben"]),
+                     0, f"/Shared/{name()}") for at in range(500)]
     writer = storage.Writer(0)
     for first in range(0, len(entries), 50):
         writer.save(entries[first:first + 50], NOW // SECOND)
@@ -89,8 +90,8 @@ def searches_match_a_model():
 
 
 def bad_fields_are_named():
-    for field, value in (("login", "../anna"), ("name", "Büro"), ("since", "yesterday"), ("cursor", -1), ("change", "read"),
-                         ("search", "\ud800"), ("search", 7), ("path", "a" * 5000)):
+    for field, value in (("login", "../anna"), ("name", "Büro"), ("since", "yesterday"), ("cursor", -1),
+                         ("change", "read"), ("search", "\ud800"), ("search", 7), ("path", "a" * 5000)):
         try:
             search.search(Request({field: value}))
         except Refused as refusal:

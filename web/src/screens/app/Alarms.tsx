@@ -65,7 +65,10 @@ function Alarm({ app, alarm }: { app: App; alarm: Entry }) {
           </div>
         </li>
         <li>
-          <Step title="3. Check the files, and dismiss the alarm" hint="If the change was intended, this is the only step that you need. You can exempt a regular job under Administration." />
+          <Step
+            title="3. Check the files, and dismiss the alarm"
+            hint="If the change was intended, this is the only step that you need. You can exempt a regular job under Administration."
+          />
           <ActionsOf app={app} subject={alarm} />
         </li>
       </ul>

@@ -41,13 +41,19 @@ export const sourceFields = ({ version, backup }: State): ReadOptions =>
 /** Returns undefined if the request does not fit into a URL. */
 export function readUrl(vm: string, action: string, item: Item, options: ReadOptions): string | undefined {
   const given = Object.entries(options).flatMap(([key, value]) => (value ? [[key, String(value)] as const] : []));
-  const url = path`/v1/vms/${vm}/app/${action}?path=${item.join("/") || "/"}` + given.map(([key, value]) => path`&${key}=${value}`).join("");
+  const url =
+    path`/v1/vms/${vm}/app/${action}?path=${item.join("/") || "/"}` + given.map(([key, value]) => path`&${key}=${value}`).join("");
   const fits = url.length <= TARGET_MAX && given.every(([, value]) => new TextEncoder().encode(value).length <= PARAMETER_BYTES_MAX);
   return fits ? url : undefined;
 }
 
 /** A version's ID is its time in Unix seconds. */
-export const versionState = (version: string): State => ({ id: version, unixMs: 1000 * Number(version), source: "Previous version", version });
+export const versionState = (version: string): State => ({
+  id: version,
+  unixMs: 1000 * Number(version),
+  source: "Previous version",
+  version,
+});
 
 /** Lists the versions, newest first as the app does. A file that did not change is listed only once for each day. */
 export function versionStates(versions: readonly Entry[], now: number): State[] {
