@@ -16,7 +16,8 @@ from common import MIB, report
 from folders_rollback import FILES_PER_DIRECTORY, SOURCE, act, fill, run, service
 
 FOLDER = "Logged"
-WRITE_ROUNDS, SEARCH_ROUNDS = 20, 9
+WRITE_ROUNDS, SEARCH_ROUNDS = 4, 7
+DIRECTORIES = 5  # in a round, which must be long enough for the watcher to save its entries
 ENTRIES, LOGINS, DAYS = 1_000_000, 10, 90
 WORDS = "Offer Invoice Letter Contract Payroll Statement Receipt Report Minutes Budget".split()
 NEEDLE = "Tax return Miller"
@@ -32,10 +33,6 @@ def search(**fields: str) -> list[Any]:
     return [entry for entry in act("folder-log", **{"name": "", **fields})["entries"] if entry["kind"] != "gap"]
 
 
-def cpu_seconds(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
-
-
 def measure_writing(login: str) -> None:
     """Small new files are the worst case, because each one gets an entry."""
     def write(number: int) -> None:
@@ -44,23 +41,20 @@ def measure_writing(login: str) -> None:
         run("sync", "-f", "/srv/folders")
 
     seconds: dict[bool, list[float]] = {True: [], False: []}
-    watcher_cpu = 0.0
     fill(SOURCE)
     for turn in range(2 * WRITE_ROUNDS):
-        logged = turn % 4 in (0, 3)
+        logged, numbers = turn % 4 in (0, 3), range(turn * DIRECTORIES, (turn + 1) * DIRECTORIES)
         with service("watch", "watching") if logged else contextlib.nullcontext() as watcher:
-            before = cpu_seconds(watcher.pid) if watcher else 0
-            seconds[logged].append(seconds_of(lambda: write(turn)))
+            seconds[logged] += [seconds_of(lambda: write(number)) for number in numbers]
             if watcher:
                 watcher.terminate()  # It saves what is pending.
-                watcher_cpu += cpu_seconds(watcher.pid) - before
                 watcher.wait()
-                if not search(name=FOLDER, path=f"{turn}/letter-{FILES_PER_DIRECTORY - 1}.docx"):
+                if not search(name=FOLDER, path=f"{numbers[-1]}/letter-{FILES_PER_DIRECTORY - 1}.docx"):
                     sys.exit("bench: a file is missing from the log")
 
     on, off = seconds[True], seconds[False]
     report("writing with the log / without", statistics.median(a / b for a, b in zip(on, off)),
-           f"{sum(on):.1f} s and {sum(off):.1f} s; the watcher used {watcher_cpu:.2f} s of CPU", most=1.05)
+           f"{sum(on):.1f} s and {sum(off):.1f} s", most=1.05)
 
 
 def fill_log() -> list[Path]:
