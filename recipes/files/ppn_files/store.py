@@ -185,6 +185,21 @@ def passwords_time() -> str:
     return str(samba.PASSWORDS.stat().st_mtime_ns) if samba.PASSWORDS.exists() else ""
 
 
+def exemptions(config: Config) -> list[tuple[str, Folder]]:
+    """Return the login's id and the folder of each exemption from the alarm, unless one of the two was removed."""
+    folders = {folder.directory: folder for folder in config.shared()}
+    return [(key, folders[directory]) for key, directory in common.load("exemptions").get("exemptions", [])
+            if key in config.logins and directory in folders]
+
+
+def forget_ended_exemptions(config: Config) -> None:
+    """Drop the exemptions of removed logins and folders, because either can return with the same id or directory."""
+    with contextlib.suppress(OSError, ValueError):  # A permission must be revocable on a full or damaged disk.
+        kept = [[key, folder.directory] for key, folder in exemptions(config)]
+        if kept != common.load("exemptions").get("exemptions", []):
+            common.save("exemptions", {"exemptions": kept})
+
+
 @contextlib.contextmanager
 def change(rewrite: bool = False, wait: float = 30, pool: withdrawals.Counters | None = None) -> Iterator[Config]:
     """Let the caller change the folders and logins. If it raises an error, nothing has changed.
@@ -193,6 +208,7 @@ def change(rewrite: bool = False, wait: float = 30, pool: withdrawals.Counters |
     """
     with common.lock("folders", wait):
         config = read()
+        forget_ended_exemptions(config)
         yield config
         if OWNER not in config.logins or not (rewrite or common.load("folders")):
             raise Refused("busy", "The shared folders are still being set up. Try again when setup has finished.")

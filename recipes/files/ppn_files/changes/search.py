@@ -214,7 +214,7 @@ class Describer:
 def gap_rows(query: Query, gaps: list[Gap], is_first_page: bool) -> list[tuple[int, Gap]]:
     """Return the gaps that touch the period, each with the stamp at which it is listed."""
     rows = []
-    for gap in gaps:
+    for gap in reversed(gaps):  # Of two that end in the same second, the later one is listed first.
         # A gap that has no start ends just before the first entry. Any other includes its last second.
         end = (gap.until + 1) * SECOND - 1 if gap.since else gap.until * SECOND - 1
         if end >= query.low and (end < query.high or (is_first_page and gap.since * SECOND < query.high)):

@@ -190,8 +190,12 @@ class Writer:
         for each in logins():
             trim(each, share - self.segment_bytes)
 
-        number = max((segment.number + 1 for segment in segments(login)), default=0)
+        # On a full disk, each attempt leaves an empty segment. It is reused, or these would displace the entries.
+        newest = max(segments(login), default=None)
+        number = newest.number + (newest.size > 0) if newest else 0
         path = ROOT / login / f"{number}-{stamp}"
+        if newest and not newest.size:
+            os.rename(newest.path, path)
         path.touch(0o600)
         common.sync_directory(path.parent)
         return Segment(number, stamp, stamp, 0, str(path))

@@ -2,41 +2,33 @@
 """Lets one login change many files in one folder without an alarm, as a PC's backup does.
 
 An exemption refers to the login's id and the folder's directory. It therefore follows a renamed folder, and nobody who
-reuses one of the two names inherits it.
+reuses one of the two names inherits it. It ends for good when either is removed (store.py).
 """
 
 import contextlib
 
 from .. import common, store
 from ..common import Action, Json, Refused, Request, Status, fact, field
-from ..model import Config, Folder
 from . import alarms
 
 EXEMPTIONS_MAX = 200
-
-
-def read(config: Config) -> list[tuple[str, Folder]]:
-    """Return the login's id and the folder of each exemption for which both still exist."""
-    folders = {folder.directory: folder for folder in config.folders}
-    return [(key, folders[directory]) for key, directory in common.load("exemptions").get("exemptions", [])
-            if key in config.logins and directory in folders]
 
 
 def active() -> set[tuple[str, str]]:
     """Return the exempt pairs of a user name and a directory. If they cannot be read, every change counts."""
     with contextlib.suppress(Refused, OSError, ValueError):
         config = store.read()
-        return {(config.logins[key].user, folder.directory) for key, folder in read(config)}
+        return {(config.logins[key].user, folder.directory) for key, folder in store.exemptions(config)}
     return set()
 
 
 def set_exempt(request: Request, exempt: bool) -> tuple[str, str]:
     """Add or remove an exemption, and return the names of its login and its folder."""
-    with common.lock("exemptions"):
+    with common.lock("folders"):
         config = store.read()
         key, folder = config.login_named(request.text("name")), config.find(request.text("folder"), field="folder")
         user, pair = config.logins[key].user, (key, folder.directory)
-        pairs = {(other, each.directory) for other, each in read(config)}
+        pairs = {(other, each.directory) for other, each in store.exemptions(config)}
         if not exempt and pair not in pairs:
             raise Refused("not_found", f'The login "{user}" has no exemption in "{folder.name}". '
                           "Check the list of exemptions.", "name")
@@ -74,7 +66,7 @@ def status() -> Status:
     return {
         "entries": [{"kind": "exemption", "name": config.logins[key].user, "actions": ["alarm-unexempt"],
                      "facts": [fact("folder", "Folder", "text", each.name)]}
-                    for key, each in read(config) if not each.removed],
+                    for key, each in store.exemptions(config)],
         "actions": [
             {"name": "alarm-exempt", "label": "Add an exemption", "kind": "exemption", "fields": [login, folder],
              "help": "Use this for a PC's backups or a nightly export. Ransomware that uses this login will not be "

@@ -180,12 +180,16 @@ class Watcher:
             for login in logins:
                 self.pending.setdefault((login, directory, path), (int(time.time()), tree))
 
-    def save(self, transaction: int = 0) -> None:
-        """Save the log and the detector's state. A failure of one does not hold up the other."""
+    def save(self, transaction: int = 0) -> bool:
+        """Save the log and the detector's state. Tell whether the log was saved, which detection does not depend on."""
         try:
             self.log.save(self.recorder.take(), self.read_at, transaction)
+        except OSError as error:
+            print(error, file=sys.stderr, flush=True)
+            return False
         finally:
             self.detect()
+        return True
 
     def detect(self) -> None:
         """Give the pending changes to the detector. If its state cannot be saved, they stay pending."""
@@ -206,9 +210,9 @@ class Watcher:
     def tidy(self) -> None:
         """Forget the sessions that have ended, but only after reading their last events."""
         ended = [path for path in SESSIONS.glob("*") if not os.path.exists(f"/proc/{path.name}")]
-        self.read()
-        for path in ended:
-            shutil.rmtree(path, ignore_errors=True)
+        if self.read() < events.BACKLOG_MAX:
+            for path in ended:
+                shutil.rmtree(path, ignore_errors=True)
 
     def run(self, stop: int) -> None:
         """Watch until the descriptor `stop` is readable."""
@@ -219,8 +223,8 @@ class Watcher:
                 count = self.read()
                 if now >= save_at or len(self.recorder.pending) >= UNSAVED_ENTRIES_MAX:
                     save_at = now + SAVE_S
-                    self.save()
-                    HEARTBEAT.write_text(str(int(now)))
+                    if self.save():
+                        HEARTBEAT.write_text(str(int(now)))
                 if now >= tidy_at:
                     tidy_at = now + TIDY_S
                     self.tidy()

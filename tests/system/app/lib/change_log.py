@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: ISC
 """Seeded checks of the change log's format, rules and search. app/files-log runs this in the guest's namespaces."""
 
+import contextlib
+import errno
 import os
 import random
+from unittest import mock
 
 from ppn_files.changes import search, storage
 from ppn_files.changes.entries import CHANGES, SECOND, Entry, Recorder, from_line, to_line
 from ppn_files.common import Refused, Request
+from ppn_files.recovery import events, watch
 from ppn_files.recovery.items import printable
 
 chance = random.Random(int(os.environ.get("PPN_SEED", "1")))
@@ -100,6 +104,22 @@ def bad_fields_are_named():
             raise AssertionError(f"{field} is accepted")
 
 
+def failed_writes_displace_nothing():
+    writer = storage.Writer(0)
+
+    def write(at):
+        writer.save([Entry(NOW + at, "deleted", "carl", 0, "/Shared/a")], NOW // SECOND)
+
+    with mock.patch.object(storage, "share_bytes", return_value=10 * storage.BLOCK_BYTES):
+        write(0)
+        with mock.patch.object(writer, "_write", side_effect=OSError(errno.ENOSPC, "full")):
+            for at in range(1, 20):
+                with contextlib.suppress(OSError):
+                    write(at)
+        write(20)
+    assert [(each.number, each.first) for each in storage.segments("carl")] == [(0, NOW), (1, NOW + 20)]
+
+
 def an_unreadable_segment_is_a_gap():
     path = storage.segments("ben")[0].path
     os.unlink(path)
@@ -108,9 +128,40 @@ def an_unreadable_segment_is_a_gap():
     assert "unreadable" in [entry["name"] for entry in answer["entries"]], answer
 
 
+def gaps_of_one_second_are_listed_newest_first():
+    gaps = [storage.Gap(1, 5, "overflow"), storage.Gap(5, 5, "not-saved")]
+    assert [gap for _, gap in search.gap_rows(search.Query(b"", [], 0, NOW), gaps, True)] == gaps[::-1]
+
+
+def a_failing_log_does_not_disturb_detection():
+    watcher = watch.Watcher()
+    watcher.counted.add(1)
+    stop, stopper = os.pipe()
+    os.close(stopper)
+    watch.HEARTBEAT.unlink()
+    with (mock.patch.object(watcher.log, "save", side_effect=OSError(errno.EROFS, "read-only")),
+          mock.patch.object(watcher, "detect") as detect, mock.patch.object(watcher.queue, "subscribe") as subscribe):
+        watcher.run(stop)
+    assert detect.called and subscribe.called and watcher.counted == {1}
+    assert not watch.HEARTBEAT.exists(), "the owner is never warned"
+
+
+def a_session_outlasts_its_unread_events():
+    watcher, ended = watch.Watcher(), watch.SESSIONS / "999999999" / "anna"
+    ended.mkdir(parents=True)
+    for count, is_kept in (events.BACKLOG_MAX, True), (1, False):
+        with mock.patch.object(watcher, "read", return_value=count):
+            watcher.tidy()
+        assert ended.exists() == is_kept
+
+
 lines_survive_any_name_and_damage()
 saves_are_summarised()
 joined_gaps_cover_the_originals()
 searches_match_a_model()
 bad_fields_are_named()
+failed_writes_displace_nothing()
 an_unreadable_segment_is_a_gap()
+gaps_of_one_second_are_listed_newest_first()
+a_failing_log_does_not_disturb_detection()
+a_session_outlasts_its_unread_events()
