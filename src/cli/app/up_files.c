@@ -343,16 +343,6 @@ static void add_empty_folder(struct listing *listing, const char *parent, const 
     summarize(listing, NULL, true);
 }
 
-/* The project's own folder is left to the paths that are relative to it. */
-static void add_folder_in_vm(struct listing *listing, const char *path)
-{
-    const char *project = &UP_COMPOSE_FOLDER[1];
-    size_t size = strlen(project);
-    if (strcmp(path, ".") != 0 &&
-        (strncmp(path, project, size) != 0 || strcspn(path + size, "/") > 0))
-        add_empty_folder(listing, "", path);
-}
-
 static void add_compose_file(struct listing *listing, const struct app_compose_file *file)
 {
     struct tree tree = {.from = file->path};
@@ -404,7 +394,7 @@ static void add_compose(struct listing *listing)
     for (size_t i = 0; i < source->compose.file_count && listing->code == CLI_OK; i++) {
         const struct app_compose_file *file = &source->compose.files[i];
         if (file->use == APP_COMPOSE_IN_VM)
-            add_folder_in_vm(listing, file->path);
+            add_empty_folder(listing, "", file->path);
         else
             add_compose_file(listing, file);
     }

@@ -36,11 +36,12 @@ static bool has_rule(const json_t *vm, struct ppn_outbound_rule needed, bool any
     return false;
 }
 
-/* A container of the project, or another VM. */
+/* The VM itself, which is 172.17.0.1 on Docker's default network, or another VM. */
 static bool is_inside(const char *host)
 {
     const char *dot = strrchr(host, '.');
-    return input_is(input_string(host), "localhost") || input_begins(input_string(host), "127.") ||
+    return app_is_among(host, "localhost 0.0.0.0 172.17.0.1 ::1") ||
+           input_begins(input_string(host), "127.") || input_begins(input_string(host), "[::1]") ||
            (dot != NULL && input_is(input_string(dot), ".ppn"));
 }
 

@@ -337,6 +337,11 @@ Test(compose, every_local_path_is_uploaded_or_created)
         {VOLUME("driver: local, driver_opts: {type: none, o: bind, device: papers}"), "w:papers!"},
         {VOLUME("driver: local, driver_opts: {type: none, o: bind, device: ~/a}"), "v:root/a!"},
         {MOUNT("type: none, o: bind, device: /mnt//a/"), "v:mnt/a!"},
+        {MOUNT("type: none, o: bind, device: /var/log/a"), "v:var/log/a!"},
+        {SERVICE "    volumes: [./a:/a, {type: bind, source: /usr/bin/docker, target: /b},"
+                 " {type: bind, source: /mnt/../etc/compose/files, target: /c},"
+                 " {type: bind, source: /srv, target: /d}]",
+         "w:a"},
         {SERVICE "    volumes: ['vol:/v:ro', './a:/a']\n"
                  "volumes: {vol: {driver_opts: {type: none, o: bind, device: $PWD/a}}}",
          "w:a!"},
@@ -359,6 +364,7 @@ Test(compose, what_the_vm_does_not_get_is_named)
 {
     static const struct wrong cases[] = {
         {MOUNT("type: none, o: bind, device: /mnt/papers"), 6, "write ${PWD}/papers"},
+        {MOUNT("type: none, o: bind, device: /srv/compose/a"), 6, "must exist there"},
         {MOUNT("type: ext4, device: /dev/sdb1"), 6, "does not have your disks"},
         {MOUNT("type: overlay, o: lowerdir=/a, device: overlay"), 6, "nothing is uploaded"},
         {VOLUME("driver: rclone"), 6, "the driver rclone"},
@@ -389,6 +395,7 @@ Test(compose, what_docker_cannot_start_is_refused)
         {MOUNT("type: none, o: bind, device: $PWD/../a"), 6, "outside the folder"},
         {MOUNT("type: none, o: bind, device: $DATA/a"), 6, "DATA has no value"},
         {SERVICE "    security_opt: [seccomp=/etc/a.json]\n", 4, "outside the folder"},
+        {SERVICE "    security_opt: [seccomp=$PROFILE]\n", 4, "name a profile"},
         {SERVICE "    secrets: [k]\nsecrets: {k: {environment: KEY}}\n", 5, "KEY has no value"},
         {SERVICE "    volumes: [v:/v]\nvolumes: {v: }\n", 4, "a longer name"},
         {SERVICE "    cpus: 1,5\n", 4, "like 2 or 0.5"},
@@ -438,6 +445,13 @@ Test(compose, the_servers_that_a_start_needs_are_found)
          "nas.lan:443"},
         {"services: {a: {image: nas.lan/a, build: .}, b: {image: b.lan/b, pull_policy: never}}",
          ""},
+        {"services: {a: {image: nas.lan/a}, b: {image: nas.lan/a, build: .}}", ""},
+        {"services: {a: {image: nas.lan/a}, b: {image: nas.lan/a, build: ., profiles: [x]}}",
+         "nas.lan:443"},
+        {SERVICE "    logging: {driver: fluentd, options: {fluentd-address: 172.20.0.5}}\n"
+                 "  b: {image: b, networks: {default: {ipv4_address: 172.20.0.5}}}",
+         ""},
+        {SERVICE "    logging: {options: {fluentd-address: nas, fluentd-async-connect: true}}", ""},
         {SERVICE "    build: http://anna:secret@10.0.0.2/a.git", "10.0.0.2:80"},
         {SERVICE "    logging: {driver: syslog, options: {syslog-address: 'tcp://10.0.0.2'}}",
          "10.0.0.2:514"},

@@ -30,6 +30,9 @@ Test(up_needs, a_server_is_open_only_if_the_firewall_lets_the_vm_reach_it)
         {SHARE("nas.lan", 445), "{\"outbound\": [\"10.0.0.2:80\"]}", UP_REACH_CLOSED, ":445"},
         {SHARE("nas.example.org", 445), "{}", UP_REACH_UNKNOWN, "if nas.example.org is on"},
         {{.host = "registry.example.org", .port = 443}, "{}", UP_REACH_OPEN, ""},
+        {{.host = "0.0.0.0", .port = 24224}, "{}", UP_REACH_OPEN, ""},
+        {{.host = "172.17.0.1", .port = 24224}, "{}", UP_REACH_OPEN, ""},
+        {{.host = "[::1]:514", .port = 514}, "{}", UP_REACH_OPEN, ""},
         {{.host = "localhost", .port = 5000}, "{}", UP_REACH_OPEN, ""}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         json_auto_t *vm = json_loads(cases[i].vm, 0, NULL);

@@ -98,18 +98,31 @@ static void parse_mount(const struct compose_reading *reading, const yaml_node_t
     source[anonymous ? 0 : colon] = '\0';
 }
 
-static bool is_on_any_system(const char *path)
+/* `folders` are separated by spaces. */
+static bool is_in_one_of(const char *path, const char *folders)
 {
-    static const char *const of_any_system[] = {
-        "/dev",           "/proc",           "/sys",         "/run",           "/var/run",
-        "/var/log",       "/var/lib/docker", "/lib/modules", "/etc/localtime", "/etc/timezone",
-        "/etc/machine-id"};
-    for (size_t i = 0; i < sizeof(of_any_system) / sizeof(of_any_system[0]); i++) {
-        if (input_begins(input_string(path), of_any_system[i]) &&
-            strcspn(path + strlen(of_any_system[i]), "/") == 0)
+    for (struct ppn_slice rest = input_string(folders); rest.size > 0;) {
+        struct ppn_slice folder = input_word(&rest);
+        if (strncmp(path, (const char *)folder.data, folder.size) == 0 &&
+            strcspn(path + folder.size, "/") == 0)
             return true;
     }
     return false;
+}
+
+static bool is_on_any_system(const char *path)
+{
+    return is_in_one_of(path, "/dev /proc /sys /run /var/run /var/log /var/lib/docker /lib/modules "
+                              "/etc/localtime /etc/timezone /etc/machine-id");
+}
+
+/* The guest creates folders before it installs Docker and the project, so a folder must not take
+ * the place of one of their files, such as /usr/bin/docker. `path` is clean. */
+static bool may_create_in_vm(const char *path)
+{
+    return !app_is_among(path, ". srv var var/lib var/log") &&
+           !is_in_one_of(path, "bin boot dev etc lib lib64 proc run sbin sys usr srv/compose "
+                               "var/run var/lib/containerd var/lib/docker var/lib/ppn-app");
 }
 
 /* A Compose file from a stranger must not be able to read this machine's files, so an absolute path
@@ -117,21 +130,24 @@ static bool is_on_any_system(const char *path)
 static void read_absolute(const struct compose_reading *reading, const yaml_node_t *node,
                           const struct mount *mount, const char *here)
 {
-    char from_root[COMPOSE_VALUE_MAX + sizeof("root/")];
+    char from_root[COMPOSE_VALUE_MAX + sizeof("root/")], clean[APP_PATH_MAX + 1];
     const char *path = mount->source;
-    struct ppn_slice rest = input_string(path), name = compose_take_last(&rest, '/');
-    name = name.size > 0 ? name : compose_take_last(&rest, '/');
-    if (name.size == 0 || is_on_any_system(path))
-        return;
-    compose_warn(reading, node,
-                 "%.80s is not uploaded: it is a path in the VM, and %s. To upload your own "
-                 "folder, put it next to this file and write %s/%.*s",
-                 path, mount->never_create ? "must exist there" : "starts as an empty folder", here,
-                 (int)name.size, (const char *)name.data);
     (void)snprintf(from_root, sizeof(from_root), "%s/%s", path[0] == '~' ? "root" : ".", path + 1);
-    if (mount->must_exist && !mount->never_create)
+    bool creates = mount->must_exist && !mount->never_create &&
+                   app_path_clean(from_root, clean) == NULL && may_create_in_vm(clean);
+    if (creates)
         add_file(reading, node, from_root,
                  (struct app_compose_file){.use = APP_COMPOSE_IN_VM, .must_exist = true});
+
+    struct ppn_slice rest = input_string(path), name = compose_take_last(&rest, '/');
+    name = name.size > 0 ? name : compose_take_last(&rest, '/');
+    if (name.size > 0 && !is_on_any_system(path))
+        compose_warn(
+            reading, node,
+            "%.80s is not uploaded: it is a path in the VM, and %s. To upload your own "
+            "folder, put it next to this file and write %s/%.*s",
+            path, mount->must_exist && !creates ? "must exist there" : "starts as an empty folder",
+            here, (int)name.size, (const char *)name.data);
 }
 
 static void read_bind(const struct compose_reading *reading, const yaml_node_t *node,
@@ -305,13 +321,17 @@ static void read_config(void *context, const yaml_node_t *, const yaml_node_t *c
 }
 
 /* Compose reads a seccomp profile itself, from "seccomp=FILE" or "seccomp:FILE". */
-static void read_security_option(void *reading, const yaml_node_t *, const yaml_node_t *node)
+static void read_security_option(void *context, const yaml_node_t *, const yaml_node_t *node)
 {
+    const struct compose_reading *reading = context;
     char text[COMPOSE_VALUE_MAX];
     struct ppn_slice option = input_string(compose_text(reading, node, "security_opt", text));
     const char *path = text + strlen("seccomp=");
-    if ((input_begins(option, "seccomp=") || input_begins(option, "seccomp:")) &&
-        strcmp(path, "unconfined") != 0)
+    if (!input_begins(option, "seccomp=") && !input_begins(option, "seccomp:"))
+        return;
+    if (path[0] == '\0')
+        (void)app_yaml_fail(reading->yaml, node, "name a profile, like \"seccomp=./profile.json\"");
+    else if (strcmp(path, "unconfined") != 0)
         name_file(reading, node, path, APP_COMPOSE_NEEDED, NULL);
 }
 

@@ -68,6 +68,25 @@ static void read_cpus(const struct compose_reading *reading)
 
 /* ---- servers ---- */
 
+/* Whether the project gives this address to one of its containers, or to the VM as a gateway. */
+static bool is_own_address(const struct compose_reading *reading, const char *host)
+{
+    static const char *const keys[] = {"ipv4_address", "gateway"};
+    const yaml_document_t *document = &reading->yaml->document;
+    char text[COMPOSE_VALUE_MAX];
+    if (!input_only(input_string(host), INPUT_DIGITS "."))
+        return false;
+    for (const yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+            const yaml_node_t *value = app_yaml_get(reading->yaml, node, keys[i]);
+            if (value != NULL && value->type == YAML_SCALAR_NODE &&
+                strcmp(compose_text(reading, value, keys[i], text), host) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void need_server(const struct compose_reading *reading, const yaml_node_t *node,
                         struct ppn_slice host, uint16_t port, bool is_share)
 {
@@ -80,6 +99,8 @@ static void need_server(const struct compose_reading *reading, const yaml_node_t
         if (strcmp(compose->servers[i].host, server.host) == 0 && compose->servers[i].port == port)
             return;
     }
+    if (is_own_address(reading, server.host))
+        return;
     if (compose->server_count == APP_COMPOSE_SERVERS_MAX)
         (void)app_yaml_fail(reading->yaml, node, "a project can use at most %d servers",
                             APP_COMPOSE_SERVERS_MAX);
@@ -155,18 +176,43 @@ void compose_need_context(const struct compose_reading *reading, const yaml_node
         compose_warn(reading, node, "an image layout is not uploaded; push it to a registry");
 }
 
+struct image_search {
+    const struct compose_reading *reading;
+    struct ppn_slice image;
+    bool is_built;
+};
+
+static void find_builder(void *context, const yaml_node_t *, const yaml_node_t *service)
+{
+    struct image_search *search = context;
+    char text[COMPOSE_VALUE_MAX];
+    if (app_yaml_get(search->reading->yaml, service, "build") != NULL &&
+        ppn_slice_equal(compose_field(search->reading, service, "image", text), search->image) &&
+        compose_is_enabled(search->reading, service))
+        search->is_built = true;
+}
+
+/* Compose needs no registry for an image that any service builds. */
+static bool is_built(const struct compose_reading *reading, struct ppn_slice image)
+{
+    struct image_search search = {reading, image, false};
+    app_yaml_each(reading->yaml, app_yaml_get(reading->yaml, reading->yaml->root, "services"),
+                  "services", find_builder, &search);
+    return search.is_built;
+}
+
 /* The first part of an image's name is a registry only if it has a dot or a port. */
 static void read_registry(const struct compose_reading *reading)
 {
     char text[COMPOSE_VALUE_MAX];
     const yaml_node_t *node = app_yaml_get(reading->yaml, reading->service, "image");
-    if (app_yaml_get(reading->yaml, reading->service, "build") != NULL ||
-        input_is(compose_field(reading, reading->service, "pull_policy", text), "never"))
+    if (input_is(compose_field(reading, reading->service, "pull_policy", text), "never"))
         return;
 
     struct ppn_slice image = input_string(compose_text(reading, node, "image", text));
     struct ppn_slice first = before(image, "/");
-    if (first.size < image.size && (input_has(first, ".") || input_has(first, ":")))
+    if (first.size < image.size && (input_has(first, ".") || input_has(first, ":")) &&
+        !is_built(reading, image))
         need_url(reading, node, first, PORT_HTTPS);
 }
 
@@ -181,7 +227,8 @@ static void read_log_server(const struct compose_reading *reading, const yaml_no
                 {"gelf-address", 0},
                 {"splunk-url", PORT_HTTPS}};
     char text[COMPOSE_VALUE_MAX];
-    if (input_is(compose_field(reading, options, "fluentd-async", text), "true"))
+    if (input_is(compose_field(reading, options, "fluentd-async", text), "true") ||
+        input_is(compose_field(reading, options, "fluentd-async-connect", text), "true"))
         return;
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         struct ppn_slice url = compose_field(reading, options, keys[i].key, text);
