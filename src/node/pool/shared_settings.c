@@ -153,8 +153,9 @@ uint32_t node_shared_count(const struct node_shared *shared)
 static enum ppn_error check_capacity(const struct node_shared *shared, const char *name,
                                      struct ppn_failure *failure)
 {
-    bool ordinary = ppn_begins(name, "person/") || ppn_begins(name, "annotations/") ||
-                    ppn_begins(name, "alerts/") || ppn_begins(name, "app-counters/");
+    bool ordinary = ppn_begins(name, "person/") || ppn_begins(name, "team/") ||
+                    ppn_begins(name, "annotations/") || ppn_begins(name, "alerts/") ||
+                    ppn_begins(name, "app-counters/");
     bool block = ppn_begins(name, NODE_SHARED_BLOCK_PREFIX);
     uint32_t limit = ordinary ? NODE_SHARED_ORDINARY_MAX
                               : NODE_SHARED_NAMES_MAX - (block ? 0 : NODE_SHARED_RESERVE);

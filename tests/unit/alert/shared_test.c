@@ -308,6 +308,7 @@ Test(shared, a_full_pool_has_space_for_its_own_settings_and_then_for_blocks)
 {
     machines[BEE].off = machines[CAT].off = machines[RENTED].off = true;
     cr_assert_eq(fill("person/"), 3072);
+    cr_assert_eq(fill("team/"), 3072);
     cr_assert_eq(fill("backup-report/"), 3584);
     cr_assert_eq(set(ANT, "blocked-device/a", "lost", NODE_SHARED_ALL), PPN_OK);
     cr_assert_eq(set(ANT, "person/3000", "changed", NODE_SHARED_ALL), PPN_OK);
@@ -392,7 +393,7 @@ static void only_on(uint32_t a, uint32_t b)
         machines[i].off = i != a && i != b;
 }
 
-#define MERGED "{\"name\":\"Anna\",\"vms\":[],\"operate\":[]}"
+#define MERGED "{\"name\":\"Anna\",\"vms\":[],\"operate\":[],\"teams\":[]}"
 
 Test(shared, a_rented_machine_carries_a_change_between_machines_that_are_never_on_together)
 {
