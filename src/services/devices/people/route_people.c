@@ -393,8 +393,9 @@ static void add(const struct node_call *call)
 const struct node_action node_action_person_add = {
     .no_vm = true, .read = check_person_fields, .run = add};
 
-/* A machine that ignores teams would lock their members out of the VMs that it runs. Teams first
- * shipped in the same release as known routers. Returns false after answering with an error. */
+/* A machine that ignores teams would lock their members out of the VMs that it runs. Teams first ship
+ * in the same release as known routers, so they share that feature's bit (features.h). Returns false
+ * after answering with an error. */
 static bool check_releases(const struct node_call *call)
 {
     const struct node_pool *pool = call->flows->pool;
