@@ -88,13 +88,18 @@ class Machines:
         return sorted(found)
 
     def freeze_qemu(self, vm_id: str) -> None:
-        """After this, ppn kill is a crash of QEMU, which loses the dirty bitmaps."""
+        """After this, ppn kill is a crash of QEMU, which loses the dirty bitmaps.
+
+        The signal is repeated, because the fence resumes a guest whenever its lease is renewed."""
+        def freeze(pid):
+            os.kill(pid, signal.SIGSTOP)
+            need("State:\tT" in Path(f"/proc/{pid}/status").read_text(), "QEMU is not frozen")
+
         for _, pid in self.processes():
             with suppress(OSError):
                 words = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
                 if "qemu-system" in words[0] and vm_id in words:
-                    os.kill(pid, signal.SIGSTOP)
-                    until(lambda: need("State:\tT" in Path(f"/proc/{pid}/status").read_text(), "QEMU is not frozen"))
+                    until(lambda: freeze(pid))
 
     def freeze(self, node):
         """Stops all processes of a node, including helpers that have left its namespace, and returns them."""
