@@ -34,7 +34,7 @@ def refusal(action, person="", **fields):
 def people_are_refused():
     for table in main.offered("ACTIONS"):
         for action in table:
-            assert refusal(action, "a1", name="owner") == "denied", action
+            assert refusal(action, "a1", name="owner", password="a valid password") == "denied", action
 
 
 def paths_stay_in_their_folder():
