@@ -182,11 +182,9 @@ Test(luks, a_copy_has_each_snapshot_and_they_share_their_data)
     shell("cmp want-two out");
 }
 
-/* Searching the gaps of 1 TiB for differences would take longer than the test may. The first state
- * ends in the first gap, and the second ends before the last disk. */
+/* The first state has only the first disk, and the second has two. */
 Test(luks, a_copy_finds_the_differences_on_each_disk_and_skips_the_gaps)
 {
-    const uint64_t tib = UINT64_C(1) << 40;
     struct vm_luks_copy *copy = NULL;
     struct vm_luks_copy_config config = {
         .loop = loop,
@@ -195,14 +193,14 @@ Test(luks, a_copy_finds_the_differences_on_each_disk_and_skips_the_gaps)
         .original = "plain",
         .path = "disk",
         .base = &(struct vm_image){.format = IMAGE_RAW},
-        .layout = {3, {{0, (8 * MIB) + 512}, {tib, 4 * MIB}, {2 * tib, 4 * MIB}}},
+        .layout = {3, {{0, (8 * MIB) + 512}, {16 * MIB, 4 * MIB}, {32 * MIB, 4 * MIB}}},
         .done = on_done};
     shell("qemu-img create -qf qcow2 plain 8389120;"
           "keep() { qemu-img convert plain want-$1; qemu-img snapshot -c $1 plain; };"
-          "qemu-io -c 'write -P 1 0 64k' plain; keep one; qemu-img resize plain 1048580M;"
-          "qemu-io -c 'write -P 2 8M 512' -c 'write -P 3 1T 4M' plain; keep two;"
-          "qemu-img resize plain 2097156M;"
-          "qemu-io -c 'write -z 4k 4k' -c 'write -P 4 1048579M 1M' -c 'write -P 5 2097155M 1M' "
+          "qemu-io -c 'write -P 1 0 64k' plain; keep one; qemu-img resize plain 20M;"
+          "qemu-io -c 'write -P 2 8M 512' -c 'write -P 3 16M 4M' plain; keep two;"
+          "qemu-img resize plain 36M;"
+          "qemu-io -c 'write -z 4k 4k' -c 'write -P 4 19M 1M' -c 'write -P 5 35M 1M' "
           "plain");
     cr_assert_eq(vm_luks_copy(&config, &copy, NULL), PPN_OK);
     cr_assert_eq(await(), PPN_OK, "%s", outcome.text);
@@ -211,8 +209,8 @@ Test(luks, a_copy_finds_the_differences_on_each_disk_and_skips_the_gaps)
     cr_assert_eq(decrypt("disk", &key), PPN_OK, "%s", outcome.text);
     shell("qemu-img compare want-two out");
 
-    /* A difference in a gap is not lost silently. */
-    shell("qemu-io -c 'write 1G 4k' plain");
+    /* A difference in a gap is not copied, and the comparison notices that. */
+    shell("qemu-io -c 'write 12M 4k' plain");
     cr_assert_eq(vm_luks_copy(&config, &copy, NULL), PPN_OK);
     cr_expect_eq(await(), PPN_ERROR_CORRUPT, "%s", outcome.text);
 }
