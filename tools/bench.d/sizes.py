@@ -211,6 +211,7 @@ def main() -> int:
     parser.add_argument("--change-every", type=int, default=64, metavar="MIB",
                         help="before a routine job, the guest overwrites 1 MiB in every MIB (default: 64)")
     parser.add_argument("--mesh", choices=("auto", "plain"), default="auto", help="plain saves the time of WireGuard")
+    parser.add_argument("--read-ahead", type=int, metavar="KIB", help="of the VM's machine (default: the kernel's)")
     parser.add_argument("--bin", help=argparse.SUPPRESS)
     parser.add_argument("--image", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -109,6 +109,11 @@ class Bench:
             for node in NODES:
                 stack.enter_context(own_state(node, size_bytes, self.work))
             until("the nodes", all_have_space)
+            if kib := getattr(self.options, "read_ahead", None):
+                device = self.folders["n1"].stat().st_dev
+                setting = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/queue/read_ahead_kb")
+                stack.callback(setting.write_text, setting.read_text())
+                setting.write_text(str(kib))
 
             image = self.options.image if self.linux else assemble_guest()
             for node in NODES:
