@@ -179,6 +179,10 @@ function(ppn_check name)
     add_test(NAME ${name} COMMAND ${ARG_COMMAND})
     set_tests_properties(${name} PROPERTIES
         TIMEOUT ${ARG_TIMEOUT} FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}")
+    # These start hundreds of helpers, which is slow with sanitizers. The long test lab/sanitized-rigs runs them.
+    if(PPN_SANITIZE AND name MATCHES "^(vm_|unit_qcow2_check$|unit_input_programs$)")
+        set_tests_properties(${name} PROPERTIES LABELS long)
+    endif()
 endfunction()
 
 # ppn_fuzz(NAME SOURCES ... LINK ... [CORPUS NAME]) is a libFuzzer program fuzz_NAME; its seeds are in

@@ -90,9 +90,11 @@ long_check(encryption/worlds "'$<TARGET_FILE:ppn-keys-sim>' $(scaled 10000 10000
 long_check(admission/histories "'$<TARGET_FILE:ppn-admission-property>' --dags $(scaled 10000 100000) --seed ${first_world}")
 # Its seed is fixed, because not every seed notices each broken rule.
 long_check(admission/mutants "'$<TARGET_FILE:ppn-admission-property>' --dags 1 --mutants")
+long_check(lab/sanitized-rigs "cd '${PROJECT_SOURCE_DIR}' && PPN_TARGET=all-but-unit-tests tools/build asan && \
+ctest --test-dir build/asan --output-on-failure --no-tests=error -j2 -L '^long$' -LE '^system$'")
 long_check(fuzz/all "'${PROJECT_SOURCE_DIR}/tools/fuzz' $(scaled 5 60)")
 long_check(lint/thorough "'${PROJECT_SOURCE_DIR}/tools/lint' --build '${CMAKE_BINARY_DIR}'")
-set_tests_properties(fuzz/all lint/thorough PROPERTIES PROCESSORS 3 SKIP_RETURN_CODE 77)
+set_tests_properties(lab/sanitized-rigs fuzz/all lint/thorough PROPERTIES PROCESSORS 3 SKIP_RETURN_CODE 77)
 
 # The daemon of a later version: VM lists, VM records and admission entries have raised numbers (the store's:
 # tests/unit/store).

@@ -45,6 +45,9 @@ target_link_libraries(full_sets_messages PRIVATE full_sets ppn_api ppn_wire)
 add_test(NAME unit_released_decoders COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released-decoders
     $<TARGET_FILE:full_sets_messages> ${CMAKE_C_COMPILER} ${MSGPACK_LIBRARY})
 set_tests_properties(unit_released_decoders PROPERTIES SKIP_RETURN_CODE 77)
+if(PPN_SANITIZE) # Nearly all of its time goes to compiling the earlier releases' decoders.
+    set_tests_properties(unit_released_decoders PROPERTIES LABELS long)
+endif()
 
 foreach(target full_sets unit_full_sets full_sets_messages)
     target_include_directories(${target} BEFORE PRIVATE ${full})
