@@ -4316,6 +4316,56 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Team' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/pcs:
+    get:
+      operationId: pcs
+      x-from: local
+      summary: Lists the office PCs that people can reach from home
+      responses:
+        "200":
+          description: The PCs, sorted by name. A machine that is rented or does not have `operate` lists none
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, pcs]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  pcs: { type: array, items: { $ref: '#/components/schemas/Pc' } }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: pc_add
+      x-from: local
+      summary: Adds an office PC. The body must include `name` and `address`
+      description: Nobody can reach the PC until it is in the `add_pcs` of a person or a team.
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PcChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Pc' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/pcs/{pc}:
+    parameters:
+      - { name: pc, in: path, required: true, schema: { type: string }, description: The PC's name or ID }
+    post:
+      operationId: pc_change
+      x-from: local
+      summary: Updates an office PC. Omitted fields keep their values
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PcChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Pc' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: pc_remove
+      x-from: local
+      summary: Removes an office PC, and closes its connections
+      responses:
+        "200": { $ref: '#/components/responses/Pc' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/conflicts/{id}:
     parameters:
       - { name: id, in: path, required: true, schema: { type: string }, description: The value `id` of a `settings-conflict` problem }
@@ -4330,7 +4380,7 @@ paths:
     get:
       operationId: me
       x-from: local
-      summary: Lists a person's VMs, when called from their device through the web UI
+      summary: Lists a person's VMs and office PCs, when called from their device through the web UI
       responses:
         "200":
           description: The person's VMs, excluding those in the trash
@@ -4338,13 +4388,25 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [schema, name, locked, https, vms, id]
+                required: [schema, name, locked, https, vms, id, pcs]
                 properties:
                   schema: { type: integer, enum: [1] }
                   id: { type: string }
                   name: { type: string }
                   locked: { type: boolean, description: The person cannot operate any VM until this device is unlocked }
                   https: { type: boolean, description: This machine also serves the web UI over HTTPS }
+                  pcs:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, ipv4, ports, online, teams]
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        ipv4: { type: string }
+                        ports: { type: array, items: { type: integer } }
+                        online: { type: boolean, description: The PC answers the machine where this device's tunnel ends }
+                        teams: { type: array, items: { $ref: '#/components/schemas/Named' }, description: The person's teams that have this PC }
                   vms:
                     type: array
                     items:
@@ -4695,6 +4757,16 @@ components:
               schema: { type: integer, enum: [1] }
               person: { $ref: '#/components/schemas/Person' }
               removed: { $ref: '#/components/schemas/RemovedAccess' }
+    Pc:
+      description: The change has been saved to this node's disk
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [schema, pc]
+            properties:
+              schema: { type: integer, enum: [1] }
+              pc: { $ref: '#/components/schemas/Pc' }
     Team:
       description: The change has been saved to this node's disk, unless it was a dry run
       content:
@@ -4762,13 +4834,14 @@ components:
   schemas:
     Person:
       type: object
-      required: [id, name, vms, devices, teams, access]
+      required: [id, name, vms, devices, teams, access, pcs]
       properties:
         id: { type: string }
         name: { type: string }
         devices: { type: array, items: { type: string }, description: The names of the person's devices }
         teams: { type: array, items: { $ref: '#/components/schemas/Named' } }
         vms: { type: array, items: { $ref: '#/components/schemas/GrantedVm' }, description: The VMs that the person was given directly }
+        pcs: { type: array, items: { $ref: '#/components/schemas/GrantedPc' }, description: "All office PCs that the person can reach, whether directly or through a team" }
         access:
           type: array
           description: All VMs that the person can reach, whether directly or through a team
@@ -4784,12 +4857,41 @@ components:
               teams: { type: array, items: { $ref: '#/components/schemas/Named' }, description: The person's teams that have this VM }
     Team:
       type: object
-      required: [id, name, vms, members]
+      required: [id, name, vms, members, pcs]
       properties:
         id: { type: string }
         name: { type: string }
         vms: { type: array, items: { $ref: '#/components/schemas/GrantedVm' } }
         members: { type: array, items: { $ref: '#/components/schemas/Named' } }
+        pcs: { type: array, items: { $ref: '#/components/schemas/GrantedPc' } }
+    GrantedPc:
+      type: object
+      required: [id, name, direct, teams]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        direct: { type: boolean, description: The PC was given to this person or team itself }
+        teams: { type: array, items: { $ref: '#/components/schemas/Named' }, description: The person's teams that have this PC }
+        problem: { type: string, description: Why a device of the person cannot currently reach the PC }
+    Pc:
+      type: object
+      required: [id, name, address, mac, ports, ipv4]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        address: { type: string, description: The PC's address on the LAN }
+        mac: { type: string, description: The MAC address that answered when `address` was entered }
+        ports: { type: array, items: { type: integer }, description: Each is open for TCP and UDP }
+        ipv4: { type: string, description: "The address that devices connect to, and that NAME.ppn resolves to" }
+        online: { type: boolean, description: The PC answers a machine of the pool. Only in the list }
+        machines: { type: array, items: { type: string }, description: The running machines that have found the PC on their LAN. Only in the list }
+        problem: { type: string, description: Why nobody can reach the PC. Absent if it is online or only switched off }
+    PcChange:
+      type: object
+      properties:
+        name: { type: string }
+        address: { type: string, description: "An IPv4 address on this machine's LAN. The device that has it now becomes the PC, and the request fails with `unreachable` if none answers" }
+        ports: { type: array, minItems: 1, maxItems: 16, items: { type: integer, minimum: 1, maximum: 65535 }, description: "Replaces the list. The default is 3389" }
     Named:
       type: object
       required: [id, name]
@@ -5158,6 +5260,8 @@ components:
         remove_vms: { type: array, maxItems: 64, items: { type: string }, description: VMs that the person can no longer reach or operate. Not allowed together with `vms` }
         add_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to add to `operate`. Not allowed together with `operate` }
         remove_operate: { type: array, maxItems: 64, items: { type: string }, description: VMs to remove from `operate`. Not allowed together with `operate` }
+        add_pcs: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of office PCs that the person can then reach }
+        remove_pcs: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of office PCs that the person can no longer reach }
         add_teams: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of teams that the person joins. Not allowed for a team }
         remove_teams: { type: array, maxItems: 64, items: { type: string }, description: The names or IDs of teams that the person leaves. Not allowed for a team }
         dry_run: { type: boolean, description: Returns the result without saving it }

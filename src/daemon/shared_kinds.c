@@ -9,6 +9,7 @@
 #include "services/backup/secrets/credentials.h"
 #include "services/backup/state/schedule_setting.h"
 #include "services/change/annotations.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/people/people.h"
 
 #define RULES(...) &(const struct shared_rules){__VA_ARGS__}
@@ -39,6 +40,7 @@ const struct shared_kind node_shared_kinds[] = {
     /* What owners edit field by field. */
     {PEOPLE_PREFIX, &people_rules},
     {PEOPLE_TEAM_PREFIX, &people_team_rules},
+    {PCS_PREFIX, &pcs_rules_of_merging},
     {SCHEDULE_SETTING_NAME, &schedule_rules},
     {SCHEDULE_LAST_NAME, &schedule_last_rules},
     {"annotations/", &node_annotations_rules},
@@ -90,6 +92,7 @@ const struct shared_kind node_shared_kinds[] = {
     {"https/used/", &automatic},
     {RENTED_IMAGES_PREFIX, &automatic},
     {"no-internet/", &automatic},
+    {PCS_SEEN_PREFIX, &automatic},
     {"rotation/", &automatic},
     {"upgrade/", &automatic},
     {"vpn/server", &automatic},

@@ -821,6 +821,14 @@ static bool vpn_remains(const struct loss *c)
     return remaining;
 }
 
+static bool pcs_remain(const struct loss *c)
+{
+    bool remaining = false;
+    for (uint32_t i = 0; i < c->pool->node_count; i++)
+        remaining |= remains(c, i) && c->pool->duties[i].pcs;
+    return remaining;
+}
+
 static void evaluate_vpn(struct loss *c)
 {
     if (c->pool->vpn_devices > 0 && c->pool->duties[c->lost].vpn_relay) {
@@ -845,6 +853,12 @@ static void evaluate_vpn(struct loss *c)
         advise(e, PPN_NEXT(SHOW_VPN),
                "in your router, %s. Then connect a device from outside the office",
                c->pool->vpn_router);
+    } else if (c->pool->duties[c->lost].pcs && !pcs_remain(c)) {
+        struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
+        say(e->text, "nobody could reach the office PCs from home, because no other machine is on "
+                     "their network");
+        advise(e, PPN_NEXT(ENROLL),
+               "start a second machine of your own in that network, or add one: {next}");
     }
 }
 

@@ -31,6 +31,7 @@ struct what_if_duties {
     uint32_t tunnels; /* tunnels of phones and laptops that do not use the VPN */
     bool vpn;         /* the machine can serve the VPN */
     bool vpn_relay;   /* devices reach the VPN through this machine */
+    bool pcs;         /* it can serve the VPN, and has found an office PC on its LAN */
     bool replaced;    /* another member has replaced it, so it should not be switched on */
     uint32_t ports;   /* published ports and domains that it serves for VMs of other machines */
     /* If the machine's load reports `orphans`, these name one such VM and its machine, which is

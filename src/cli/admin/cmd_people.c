@@ -151,13 +151,10 @@ static void print_removed(const json_t *answer, const char *verb)
     }
 }
 
-/* A request that takes a VM from a person leaves their teams alone, which must not go unnoticed. */
-static void print_kept(const json_t *person, const json_t *body)
+/* `access` lists the person's VMs or PCs, and `removed` those that the request names. */
+static void print_kept_of(const json_t *person, const json_t *access, const json_t *removed,
+                          bool replaces)
 {
-    const json_t *access = json_object_get(person, "access");
-    const json_t *removed = json_object_get(body, "remove_vms");
-    bool replaces =
-        json_object_get(body, "vms") != NULL || json_object_get(body, "operate") != NULL;
     for (size_t i = 0; i < json_array_size(access); i++) {
         const json_t *vm = json_array_get(access, i);
         const json_t *team = json_array_get(json_object_get(vm, "teams"), 0);
@@ -168,6 +165,16 @@ static void print_kept(const json_t *person, const json_t *body)
                 "%s still has %s through the team %s. To leave a team, use --remove-team.\n",
                 cli_text(person, "name"), cli_text(vm, "name"), cli_text(team, "name"));
     }
+}
+
+/* A request that takes a VM or a PC from a person leaves their teams alone, which must not go
+ * unnoticed. */
+static void print_kept(const json_t *person, const json_t *body)
+{
+    print_kept_of(person, json_object_get(person, "access"), json_object_get(body, "remove_vms"),
+                  json_object_get(body, "vms") != NULL || json_object_get(body, "operate") != NULL);
+    print_kept_of(person, json_object_get(person, "pcs"), json_object_get(body, "remove_pcs"),
+                  false);
 }
 
 static bool yes;
@@ -283,7 +290,7 @@ static int show_person(struct cli *cli, const char *who)
 
 static struct cli_keys keys;
 
-/* Adds the VMs named in an option to a list in the request body. "" means the empty list. */
+/* Adds the VMs or PCs named in an option to a list in the request body. "" means the empty list. */
 static int take_vms(const struct cli_arg *arg)
 {
     json_t *body = arg->cli->body;
@@ -367,6 +374,10 @@ static const struct cli_option person_options[] = {
     {"--operate VM,...",
      "the VMs that the person can also start, stop and open a console on in the web UI",
      .key = "operate", .take = take_vms, .complete = "/v1/vms"},
+    {"--pc PC,...", "let the person reach these office PCs too", .key = "add_pcs", .take = take_vms,
+     .complete = "/v1/pcs"},
+    {"--remove-pc PC,...", "with change: remove the person's access to these office PCs",
+     .key = "remove_pcs", .take = take_vms, .complete = "/v1/pcs"},
     {"--name NAME", "with change: rename the person or team", .key = "name", .error = NOT_TEXT},
     {"--key FILE", "with rm: use this admin key to revoke the person's devices", CLI_KEYS(&keys)},
     CLI_FORCE_OPTION,
@@ -379,11 +390,13 @@ CLI_COMMAND(cli_person, "person",
             "Manages a person or a team, and the VMs that they can reach", .run = run_person,
             .options = person_options,
             .arguments = {2, 2, "add change rm show add-team change-team rm-team"},
-            .note = "The options for VMs also apply to a team, whose members then get that access. "
-                    "The show subcommand lists all that a person can open, and through which team.",
+            .note =
+                "The options for VMs and PCs also apply to a team, whose members get that access. "
+                "The show subcommand lists all that a person can open, and through which team.",
             .examples = "ppn person add anna --vms files,wiki\n"
                         "ppn person change anna --add-vm payroll --remove-vm files\n"
                         "ppn person change anna --operate wiki\n"
+                        "ppn person change anna --pc anna-pc\n"
                         "ppn person add-team accounting --vms books\n"
                         "ppn person add ben --team accounting\n"
                         "ppn person rm anna\n");

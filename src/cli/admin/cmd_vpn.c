@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "cli/admin/cli_pcs.h"
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 
@@ -65,8 +66,10 @@ static int show(struct cli *cli)
 {
     json_auto_t *state = NULL;
     int code = cli_simple(cli, API_GET, "/v1/vpn", NULL, &state);
-    if (state != NULL && !cli->json)
+    if (state != NULL && !cli->json) {
         print_state(cli, state);
+        cli_pcs_append(cli);
+    }
     return code;
 }
 
@@ -83,6 +86,12 @@ static bool no_relay;
 static int run_vpn(struct cli *cli)
 {
     const char *word = cli->arg_count > 0 ? cli->args[0] : "";
+    if (strstr(word, "pc") != NULL && endpoint == NULL && relay == NULL && !no_relay)
+        return cli_finish(cli_pcs_run(cli, address));
+    if (json_object_size(cli->body) > 0)
+        return cli_usage(cli, "--ports and --name apply only to office PCs");
+    if (cli->arg_count > 1 && strstr(word, "pc") == NULL)
+        return cli_usage(cli, "only add-pc, change-pc and rm-pc take a name");
     if (address != NULL || endpoint != NULL || relay != NULL || no_relay) {
         json_t *body =
             strcmp(word, "on") == 0
@@ -96,13 +105,18 @@ static int run_vpn(struct cli *cli)
         return cli_finish(change(cli, API_POST, "/v1/vpn/on", json_object()));
     if (strcmp(word, "off") == 0)
         return cli_finish(change(cli, API_DELETE, "/v1/vpn", NULL));
-    return word[0] == '\0' ? cli_finish(show(cli)) : cli_usage(cli, "expected on or off");
+    return word[0] == '\0' ? cli_finish(show(cli))
+                           : cli_usage(cli, "expected on, off, pcs, add-pc, change-pc or rm-pc");
 }
 
 static const struct cli_option options[] = {
     {"on", .help = "turn the VPN on: new devices connect to an address that your machines share"},
     {"off",
      .help = "turn the VPN off and discard its key; this is possible only when no device uses it"},
+    {"pcs", .help = "list the office PCs that people can reach from home"},
+    {"add-pc NAME ADDRESS", .help = "give the PC at this LAN address the name NAME.ppn"},
+    {"change-pc NAME", "change an office PC's address, ports or name", .complete = "/v1/pcs"},
+    {"rm-pc NAME", "remove an office PC, and close its connections", .complete = "/v1/pcs"},
     {"--endpoint HOST",
      "the public name or address of your router; with --relay, the relay's DNS name",
      .text = &endpoint},
@@ -111,12 +125,19 @@ static const struct cli_option options[] = {
     {"--no-relay", "stop using the relay, which disconnects the devices that depend on it",
      .flag = &no_relay},
     {"--address ADDR",
-     "the LAN address that the machines share for the VPN (default: a free address)",
+     "the LAN address that the machines share for the VPN (default: a free address); "
+     "with change-pc, the PC's address",
      .text = &address},
+    {"--ports PORT,...", "the PC's TCP and UDP ports (default: 3389, for Remote Desktop)",
+     .take = cli_pcs_take_ports},
+    {"--name NAME", "with change-pc: rename the PC", .key = "name"},
     {0}};
 
-CLI_COMMAND(
-    cli_vpn, "vpn", "[on [OPTION]... | off]",
-    "Manages the VPN that keeps devices connected if a machine fails", .run = run_vpn,
-    .options = options, .arguments = {0, 1, "on off"},
-    .examples = "ppn vpn on\nppn vpn on --relay cloud\nppn vpn on --endpoint office.example.org\n");
+CLI_COMMAND(cli_vpn, "vpn",
+            "[on [OPTION]... | off] | pcs | add-pc NAME ADDRESS [--ports PORT,...] | "
+            "change-pc NAME OPTION... | rm-pc NAME",
+            "Manages the VPN for devices, and the office PCs that they reach", .run = run_vpn,
+            .options = options, .arguments = {0, 3, "on off pcs add-pc change-pc rm-pc"},
+            .examples =
+                "ppn vpn on\nppn vpn on --relay cloud\nppn vpn on --endpoint office.example.org\n"
+                "ppn vpn add-pc anna-pc 192.168.1.50\n");

@@ -31,16 +31,21 @@ static const json_t *vms_of(const json_t *person)
     return access != NULL ? access : json_object_get(person, "vms");
 }
 
+static void print_problems_of(const json_t *person, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item = json_array_get(list, i);
+        if (cli_text(item, "problem")[0] != '\0')
+            (void)fprintf(stderr, "%s does not reach %s: %s\n", cli_text(person, "name"),
+                          cli_text(item, "name"), cli_text(item, "problem"));
+    }
+}
+
 static void print_problems(const json_t *person)
 {
-    const json_t *vms = vms_of(person);
     (void)fflush(stdout);
-    for (size_t i = 0; i < json_array_size(vms); i++) {
-        const json_t *vm = json_array_get(vms, i);
-        if (cli_text(vm, "problem")[0] != '\0')
-            (void)fprintf(stderr, "%s does not reach %s: %s\n", cli_text(person, "name"),
-                          cli_text(vm, "name"), cli_text(vm, "problem"));
-    }
+    print_problems_of(person, vms_of(person));
+    print_problems_of(person, json_object_get(person, "pcs"));
 }
 
 /* `lists` has the keys of the columns after the VMs, and ends with NULL. */
@@ -62,18 +67,18 @@ static void print_table(const struct cli *cli, struct cli_table *table, const js
 
 void cli_print_people(const struct cli *cli, const json_t *people)
 {
-    static const char *const heads[] = {"NAME", "VMS", "OPERATES", "DEVICES", "TEAMS"};
+    static const char *const heads[] = {"NAME", "VMS", "OPERATES", "DEVICES", "TEAMS", "PCS"};
     struct cli_table table;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    print_table(cli, &table, people, (const char *const[]){"devices", "teams", NULL});
+    print_table(cli, &table, people, (const char *const[]){"devices", "teams", "pcs", NULL});
 }
 
 void cli_print_teams(const struct cli *cli, const json_t *teams)
 {
-    static const char *const heads[] = {"TEAM", "VMS", "OPERATES", "MEMBERS"};
+    static const char *const heads[] = {"TEAM", "VMS", "OPERATES", "MEMBERS", "PCS"};
     struct cli_table table;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    print_table(cli, &table, teams, (const char *const[]){"members", NULL});
+    print_table(cli, &table, teams, (const char *const[]){"members", "pcs", NULL});
 }
 
 /* ---- what one person can open ---- */
@@ -178,6 +183,8 @@ int cli_print_access(struct cli *cli, const json_t *person)
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = 0; (item = json_array_get(vms_of(person), i)) != NULL; i++)
         add_row(&table, item, "VM", cli_flag(item, "operate") ? "operate" : "reach");
+    for (size_t i = 0; (item = json_array_get(json_object_get(person, "pcs"), i)) != NULL; i++)
+        add_row(&table, item, "office PC", "reach");
     for (size_t i = 0; (item = json_array_get(folders, i)) != NULL; i++)
         add_row(&table, item, "folder in ", cli_text(item, "permission"));
     cli_table_print(cli, &table, stdout);

@@ -153,6 +153,15 @@ static json_t *fetch_people_and_teams(struct cli *cli, const json_t *status)
     return people;
 }
 
+/* The report hides the names of office PCs like those of devices. */
+static json_t *fetch_devices_and_pcs(struct cli *cli, const json_t *status)
+{
+    json_auto_t *pcs = fetch_list(cli, status, "/v1/pcs", "pcs");
+    json_t *devices = fetch_list(cli, status, "/v1/devices", "devices");
+    (void)json_array_extend(devices, pcs);
+    return devices;
+}
+
 json_t *cli_report_collect(struct cli *cli, const char *state_dir)
 {
     struct ppn_instant deadline = ppn_after(os_clock_monotonic(), ppn_seconds(ASKING_S));
@@ -161,7 +170,7 @@ json_t *cli_report_collect(struct cli *cli, const char *state_dir)
     json_auto_t *nodes = fetch_list(cli, status, "/v1/nodes", "nodes");
     json_auto_t *vms = fetch_list(cli, status, "/v1/vms", "vms");
     json_auto_t *people = fetch_people_and_teams(cli, status);
-    json_auto_t *devices = fetch_list(cli, status, "/v1/devices", "devices");
+    json_auto_t *devices = fetch_devices_and_pcs(cli, status);
     json_auto_t *images = fetch_list(cli, status, "/v1/images", "images");
     json_auto_t *trash = fetch_list(cli, status, "/v1/trash", "vms");
     json_auto_t *selftest = read_selftest(state_dir);

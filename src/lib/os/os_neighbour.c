@@ -59,8 +59,13 @@ bool os_neighbour_mac(const char *interface, const uint8_t address[static 16],
     close(fd);
     if (got > 0 && mac_in(answer, (size_t)got, mac))
         return true;
-    message = about(RTM_NEWNEIGH, interface, address);
+    os_neighbour_verify(interface, address);
+    return false;
+}
+
+void os_neighbour_verify(const char *interface, const uint8_t address[static 16])
+{
+    struct os_net_message message = about(RTM_NEWNEIGH, interface, address);
     message.body.neighbour.ndm_flags = NTF_USE;
     (void)os_net_message_send(&message);
-    return false;
 }

@@ -10,3 +10,6 @@
  * later call may succeed. */
 bool os_neighbour_mac(const char *interface, const uint8_t address[static 16],
                       uint8_t mac[static 6]);
+
+/* Makes the kernel check its entry if that is old, as it does when a packet is sent there. */
+void os_neighbour_verify(const char *interface, const uint8_t address[static 16]);

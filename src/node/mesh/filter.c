@@ -5,15 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pool/admission/admission.h"
 #include "lib/base/assert.h"
-#include "lib/model/endpoint.h"
 #include "lib/base/log.h"
+#include "lib/model/endpoint.h"
 #include "lib/model/rights.h"
-#include "node/pool/pool.h"
 #include "lib/os/os_address.h"
 #include "lib/os/os_nft_table.h"
+#include "node/pool/pool.h"
+#include "pool/admission/admission.h"
 #include "vm/net/vm_nic.h"
+#include "vm/net/vm_rules_text.h"
 #include "vm/net/vm_tap.h"
 
 _Static_assert((int)NODE_FILTER_TEXT_MAX <= (int)OS_NFT_TEXT_MAX, "all members may operate");
@@ -87,6 +88,7 @@ static const char chains[] =
     "    iifname \"" VM_TAP_PREFIX "*\" oifname \"%s\" accept\n"
     "    ct status dnat ct direction original iifname != \"%s\" accept\n"
     "    ct status dnat ct direction reply oifname != \"%s\" accept\n"
+    "    meta mark " OFFICE_PC_MARK " accept\n"
     "    iifname \"%s\" oifname != \"%s\" drop\n"
     "    oifname \"%s\" iifname != \"%s\" drop\n  }\n";
 

@@ -155,7 +155,7 @@ static enum ppn_error check_capacity(const struct node_shared *shared, const cha
 {
     bool ordinary = ppn_begins(name, "person/") || ppn_begins(name, "team/") ||
                     ppn_begins(name, "annotations/") || ppn_begins(name, "alerts/") ||
-                    ppn_begins(name, "app-counters/");
+                    ppn_begins(name, "app-counters/") || ppn_begins(name, "pc/");
     bool block = ppn_begins(name, NODE_SHARED_BLOCK_PREFIX);
     uint32_t limit = ordinary ? NODE_SHARED_ORDINARY_MAX
                               : NODE_SHARED_NAMES_MAX - (block ? 0 : NODE_SHARED_RESERVE);

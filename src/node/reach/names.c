@@ -141,7 +141,10 @@ static char *describe_pool(const struct node_names *names, size_t *size)
     }
     if (machines == NULL || names->view.shows != NULL)
         count = 0;
-    char *text = node_names_text(machines, count, all.vms, all.count, size);
+    struct node_named_machine *named = machines;
+    if (machines != NULL && names->view.hosts != NULL)
+        named = names->view.hosts(names->view.context, &count);
+    char *text = node_names_text(named, count, all.vms, all.count, size);
     free(machines);
     free(all.vms);
     return with_page(pool, text, size);

@@ -17,6 +17,7 @@
 #include "lib/base/id.h"
 
 struct node_directory;
+struct node_named_machine;
 struct node_names;
 struct node_pool;
 
@@ -30,6 +31,9 @@ enum {
 struct node_names_view {
     uint16_t port;
     bool (*shows)(const void *context, const struct ppn_request_id *vm);
+    /* May be NULL. Lists further computers, which win over VMs of the same name. The list is valid
+     * until the next call. */
+    struct node_named_machine *(*hosts)(const void *context, uint32_t *count);
     const void *context;
     bool offline; /* instead, it knows all names, serves the taps, and forwards no query */
 };

@@ -1,4 +1,4 @@
-foreach(folder vpn people passkey)
+foreach(folder vpn people pcs passkey)
     add_subdirectory(${folder})
 endforeach()
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)

@@ -20,6 +20,7 @@
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/placement_view.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/vpn/relay_choice.h"
 #include "services/devices/vpn/settings.h"
 #include "services/failover/only_there.h"
@@ -239,6 +240,7 @@ static void take_vpn(struct survey *s)
     s->pool.vpn_devices = vpn_device_count(s->flows->pool);
     for (uint32_t i = 0; i < s->pool.node_count; i++) {
         s->duties[i].vpn = vpn_can_serve(s->flows, &config, &s->nodes[i].id);
+        s->duties[i].pcs = s->duties[i].vpn && pcs_found_by(s->flows, &s->nodes[i].id);
         s->duties[i].vpn_relay =
             !ppn_node_id_is_zero(&config.relay.node) &&
             node_member_was(s->flows->pool, &s->nodes[i].id, &config.relay.node);

@@ -202,6 +202,7 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
               people_find_team(flows->shared, people_id_parse(name), &person)))
         name = person.name;
     else if (strcmp(pattern, "people") == 0 || strcmp(pattern, "teams") == 0 ||
+             strcmp(pattern, "pcs") == 0 ||
              (creates_vm(pattern) && ppn_name_valid(ppn_json_text(body, "name"))))
         name = ppn_json_text(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
@@ -413,6 +414,9 @@ static void describe_success(struct note *note, const json_t *answer)
     else if (ppn_begins(note->pattern, "teams"))
         history_text(note->entry.subject, sizeof(note->entry.subject),
                      ppn_json_text(json_object_get(answer, "team"), "name"));
+    else if (ppn_begins(note->pattern, "pcs"))
+        history_text(note->entry.subject, sizeof(note->entry.subject),
+                     ppn_json_text(json_object_get(answer, "pc"), "name"));
     else if (vm[0] != '\0' && note->entry.subject[0] == '\0')
         history_text(note->entry.subject, sizeof(note->entry.subject), vm);
     else if (node[0] != '\0')

@@ -231,6 +231,7 @@ void node_problems_find(const struct node_flows *flows, bool full, struct proble
     add_locked_devices(flows, list);
     add_http_devices(flows, &facts.subject, list);
     node_problems_find_here(flows, full, list);
+    node_problems_find_in_pcs(flows, &facts.subject, list);
     node_problems_find_in_links(flows, list);
     node_problems_find_in_retries(flows, list);
     node_problems_find_in_conflicts(flows, &facts.subject, list);

@@ -22,6 +22,8 @@ void node_problems_find_here(const struct node_flows *flows, bool full, struct p
 void node_problems_find_in_retries(const struct node_flows *flows, struct problem_list *list);
 void node_problems_find_in_conflicts(const struct node_flows *flows,
                                      const struct problem_subject *pool, struct problem_list *list);
+void node_problems_find_in_pcs(const struct node_flows *flows, const struct problem_subject *pool,
+                               struct problem_list *list);
 void node_problems_find_in_links(const struct node_flows *flows, struct problem_list *list);
 void node_problems_find_in_members(const struct node_flows *flows, bool full,
                                    struct problem_pool *pool, struct problem_list *list);

@@ -386,6 +386,8 @@ static void add_inwards(struct text *text, const struct vm_rules *rules)
         char guests4[OS_ENDPOINT_TEXT], guests6[OS_ENDPOINT_TEXT];
         os_address_text(pool->range4, guests4);
         os_address_text(pool->network6, guests6);
+        if (pool->carries_devices)
+            add(text, "    meta mark " OFFICE_PC_MARK " accept\n");
         /* A source address of the pool is trusted only on the mesh interface and on taps. */
         add(text,
             "    oifname " TAPS " iifname != { " TAPS ", \"%s\" } ip saddr %s/%u drop\n"

@@ -83,6 +83,7 @@ void vm_people_chains(const struct vm_rules *rules, struct ppn_writer *text)
     /* Errors such as "packet too big" come from the machines on the way, and not from the VM. */
     vm_rules_add(text, "  chain people {\n"
                        "    type filter hook forward priority filter - 6; policy accept;\n"
+                       "    meta mark " OFFICE_PC_MARK " accept\n"
                        "    ip saddr @personal4 ip saddr . ip daddr != @granted4 drop\n"
                        "    ip6 saddr @personal6 ip6 saddr . ip6 daddr != @granted6 drop\n"
                        "    ct state related meta l4proto { icmp, icmpv6 } accept\n"

@@ -1,4 +1,4 @@
-// The owner adds a team, a person and a device, and the browser then acts as that device. This is a step of story.ts.
+// The owner adds an office PC, a team, a person and a device, and the browser then acts as that device. This is a step of story.ts.
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -48,12 +48,28 @@ export async function actAsPersonDevice(owner: Page, name: string): Promise<void
   await confirm(owner, "Done");
 }
 
+/** The browser's own namespace is the PC. */
+async function addPc(owner: Page): Promise<void> {
+  await button(owner, "Add an office PC").click();
+  await owner.getByRole("dialog").getByLabel("Name").fill("desk");
+  await owner.getByLabel("Address in the office").fill("10.99.9.1");
+  await checkScreen(owner, "pc-add");
+  await confirm(owner, "Add the PC");
+  await button(owner, "Change desk").click();
+  await owner.getByLabel("Ports").fill("3389, 22");
+  await confirm(owner, "Save");
+  await owner.getByText("Ports: 22, 3389 (Remote Desktop).").waitFor();
+  await checkScreen(owner, "pcs");
+}
+
 export async function person(here: Visit, owner: Page): Promise<void> {
   await go(owner, "People");
+  await addPc(owner);
   await button(owner, "Add a team").click();
   await owner.getByRole("dialog").getByLabel("Name").fill("Sales");
   await owner.getByRole("dialog").getByRole("checkbox", { name: "web" }).check();
   await owner.getByRole("group", { name: "web" }).getByLabel("Can also start and stop it").check();
+  await owner.getByRole("dialog").getByRole("checkbox", { name: "desk" }).check();
   await confirm(owner, "Add the team");
   await owner.getByText("This team has no members yet.").waitFor();
   await checkScreen(owner, "team");
@@ -70,13 +86,15 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await searchPool(owner);
   await openPerson(owner, NAME);
   await owner.getByText("web (can start and stop it; through the team Sales)").waitFor();
+  await owner.getByText("desk (office PC; through the team Sales)").waitFor();
   await actAsPersonDevice(owner, NAME);
   await owner.getByText(`Has the same access as ${NAME}`).waitFor();
   await checkScreen(owner, "people");
 
   const phone = await here.openAsDevice({ viewport: SIZES.phone });
   await phone.getByText(NAME).waitFor();
-  await phone.getByText("You have access through the team Sales.").waitFor();
+  await phone.getByText("You have access through the team Sales.").nth(1).waitFor();
+  await phone.getByText("desk.ppn").waitFor();
   assert.equal(await phone.getByRole("navigation").count(), 0);
   await checkScreen(phone, "person-vms");
   await phone.getByRole("link", { name: "Console and power for web" }).click();
@@ -106,4 +124,8 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await button(owner, "Remove Sales").click();
   await confirm(owner, "Remove");
   await owner.getByText("Give folders and VMs to a team").waitFor();
+
+  await button(owner, "Remove desk").click();
+  await confirm(owner, "Remove");
+  await owner.getByText("Add a PC, and people can use it").waitFor();
 }

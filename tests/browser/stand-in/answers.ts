@@ -217,6 +217,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     name: "Jürgen",
     locked: false,
     https: false,
+    pcs: [],
     vms: vms
       .filter(({ app }) => app)
       .map(({ id, name, state, ipv4, app, app_url, health, lan_address, lan_state }) => ({
@@ -379,6 +380,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
           ]
         : [],
   }),
+  "GET /v1/pcs": () => ({ pcs: [] }),
   "GET /v1/people": ({ vms }) => ({
     teams: [],
     people:
@@ -392,6 +394,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
                 .filter(({ app }) => app)
                 .map(({ id, name }, index) => ({ id, name, operate: index > 0, direct: true, teams: [] })),
               teams: [],
+              pcs: [],
               devices: [],
             },
           ]

@@ -560,6 +560,16 @@ Test(what_if, devices_depend_on_the_relay_of_the_vpn)
     cr_assert(strstr(expect(0, WHAT_IF_VPN, false)->fix, "another relay"));
 }
 
+Test(what_if, office_pcs_depend_on_the_only_machine_on_their_network)
+{
+    view.vpn_on = duties[0].vpn = duties[0].pcs = duties[1].vpn = true;
+    view.vpn_devices = 1;
+    cr_assert(strstr(expect(0, WHAT_IF_VPN, true)->text, "office PCs"));
+
+    duties[1].pcs = true;
+    cr_assert_eq(what_if(&view, 0, effects, 1), 0);
+}
+
 Test(what_if, a_members_note_stays_plain_text)
 {
     struct ppn_protection_status *status = add_vm(GIB, WHAT_IF_NOWHERE);

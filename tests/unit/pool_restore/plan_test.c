@@ -91,6 +91,19 @@ Test(plan, a_device_that_may_have_used_http_is_told_about_the_root)
     cr_assert(mentions(expect("device:boss", "ready"), "root certificate"));
 }
 
+Test(plan, a_person_gets_only_the_office_pcs_that_the_plan_names)
+{
+    make_plan("all");
+    cr_assert(mentions(expect("pc:desk", "ready"), "02:00:00:00:00:01"));
+    cr_assert(mentions(expect("person:Anna", "ready"), "Has the office PC desk."));
+    cr_assert(mentions(expect("person:Anna", "ready"), "8000-00000000000a"));
+    cr_assert_not(mentions(items, "8000-00000000000b"));
+
+    cr_assert(ppn_json_put(part("current"), "pcs", json_pack("[{ss}]", "name", "desk")));
+    make_plan("all");
+    expect("pc:desk", "unavailable");
+}
+
 Test(plan, a_vpn_in_use_keeps_its_key)
 {
     cr_assert(ppn_json_put(part("current"), "devices",

@@ -23,6 +23,19 @@ Test(election, other_sites_wait_while_the_office_is_available)
     cr_expect_not(vpn_outranks((struct vpn_candidate){.in_office = true}, remote));
 }
 
+Test(election, a_server_gives_way_only_if_it_has_found_no_office_pc)
+{
+    struct vpn_candidate server = {.available = true, .is_server = true, .in_office = true};
+    struct vpn_candidate near = {.available = true, .has_pcs = true};
+    cr_expect(vpn_outranks(near, server));
+    cr_expect_not(vpn_outranks(server, near));
+    cr_expect_not(vpn_outranks((struct vpn_candidate){.has_pcs = true}, server));
+
+    server.has_pcs = true;
+    cr_expect(vpn_outranks(server, near));
+    cr_expect_not(vpn_outranks(near, server));
+}
+
 Test(election, equals_do_not_wait_for_each_other)
 {
     cr_expect_not(vpn_outranks(office, office));

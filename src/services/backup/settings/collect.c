@@ -17,6 +17,7 @@
 #include "services/backup/state/flow.h"
 #include "services/backup/state/schedule_setting.h"
 #include "services/change/annotations.h"
+#include "services/devices/pcs/pcs.h"
 #include "services/devices/people/people.h"
 #include "services/devices/vpn/settings.h"
 #include "services/https/authority.h"
@@ -79,8 +80,9 @@ static json_t *vms_json(const struct node_flows *flows)
 
 static json_t *person_json(const struct person *person)
 {
-    return json_pack("{so ss sO* sO* sO*}", "id", people_id_json(person->id), "name", person->name,
-                     "vms", person->vms, "operate", person->operate, "teams", person->teams);
+    return json_pack("{so ss sO* sO* sO* sO*}", "id", people_id_json(person->id), "name",
+                     person->name, "vms", person->vms, "operate", person->operate, "teams",
+                     person->teams, "pcs", person->pcs);
 }
 
 static json_t *people_json(const struct node_flows *flows)
@@ -99,6 +101,19 @@ static json_t *teams_json(const struct node_flows *flows)
     for (uint32_t cursor = 0; people_next_team(flows->shared, &cursor, &team);)
         (void)json_array_append_new(teams, person_json(&team));
     return teams;
+}
+
+static json_t *pcs_json(const struct node_flows *flows)
+{
+    json_t *all = json_array();
+    struct pc_list pcs;
+    pcs_load(flows->shared, &pcs);
+    for (const struct pc *pc = pcs.at; pc < pcs.at + pcs.count; pc++) {
+        json_t *value = pc_value(pc);
+        (void)ppn_json_put(value, "id", json_string(pc->id));
+        (void)json_array_append_new(all, value);
+    }
+    return all;
 }
 
 static json_t *active_devices_json(const struct node_pool *pool)
@@ -181,6 +196,7 @@ static json_t *collect(const struct node_flows *flows)
         {"vms", vms_json(flows)},
         {"people", people_json(flows)},
         {"teams", teams_json(flows)},
+        {"pcs", pcs_json(flows)},
         {"active_devices", active_devices_json(flows->pool)},
         {"vpn", vpn},
         {"https", json_boolean(https_is_on(flows))},

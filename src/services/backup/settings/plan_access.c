@@ -1,13 +1,73 @@
 // SPDX-License-Identifier: ISC
-/* Plans the settings that decide who can reach the pool: teams, people, HTTPS, the VPN and devices. */
+/* Plans the settings that decide who can reach the pool: office PCs, teams, people, HTTPS, the VPN and
+ * devices. */
 
 #include <stdio.h>
 
 #include "node/pool/guest_range.h"
 #include "pool/admission/admission.h"
 #include "services/backup/settings/plan_item.h"
+#include "services/devices/pcs/pcs.h"
 #include "services/devices/people/people.h"
 #include "services/https/authority.h"
+
+/* ---- office PCs ---- */
+
+/* A PC keeps its ID, because people and teams refer to it. It also keeps its MAC address, so its
+ * address opens nothing in another building. */
+static void add_pc(const struct plan *plan, const json_t *entry)
+{
+    const json_t *known = json_object_get(plan->current, "pcs");
+    char address[PC_ADDRESS_TEXT], ports[PC_PORTS_TEXT];
+    struct pc pc;
+    if (!pc_read(ppn_json_text(entry, "id"), entry, &pc))
+        return;
+
+    json_t *item = plan_add(plan, "pc", "Office PC", pc.name);
+    if (ppn_json_item(known, "id", pc.id) != NULL ||
+        plan_was_removed(plan, item, PCS_PREFIX, pc.id))
+        return;
+
+    if (ppn_json_item(known, "name", pc.name) != NULL)
+        plan_unavailable(item, PPN_NEXT(SHOW_VPN), "The name is already in use. See {next}.");
+    else if (json_array_size(known) >= PCS_MAX)
+        plan_unavailable(item, PLAN_NO_ADVICE, "A pool can have at most %d office PCs.", PCS_MAX);
+    else
+        plan_ready(plan, item,
+                   json_pack("[{ss ss+ so}]", "do", "set", "name", PCS_PREFIX, pc.id, "value",
+                             pc_value(&pc)));
+    plan_note(item, PLAN_NO_ADVICE,
+              "Address: %s. Ports: %s. If the PC was replaced, enter its address again.",
+              pc_address_text(pc.address, address), pc_ports_text(&pc, ports));
+}
+
+static const json_t *find_pc(const struct plan *plan, const json_t *id)
+{
+    const char *text = json_is_string(id) ? json_string_value(id) : "";
+    const json_t *pc = plan_find(plan->current, "pcs", "id", text);
+    return pc != NULL ? pc : plan_find(plan->old, "pcs", "id", text);
+}
+
+/* Keeps the IDs of PCs that are not restored too, like those of teams. */
+static json_t *old_pcs(const struct plan *plan, const json_t *ids)
+{
+    json_t *kept = json_array();
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        if (find_pc(plan, json_array_get(ids, i)) != NULL)
+            (void)json_array_append(kept, json_array_get(ids, i));
+    }
+    return kept;
+}
+
+/* The owner reviews the plan, so it names each PC that a person or a team would get. */
+static void note_pcs(const struct plan *plan, json_t *item, const json_t *ids)
+{
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        const char *name = ppn_json_text(find_pc(plan, json_array_get(ids, i)), "name");
+        if (pc_name_valid(name))
+            plan_note(item, PLAN_NO_ADVICE, "Has the office PC %s.", name);
+    }
+}
 
 /* ---- people and teams ---- */
 
@@ -81,10 +141,12 @@ static json_t *add_person_or_team(const struct plan *plan, const json_t *entry, 
                          is_team ? "teams" : "people");
     else
         plan_ready(plan, item,
-                   json_pack("[{ss ss+ sb s{ss so so so*}}]", "do", "set", "name", prefix, id,
+                   json_pack("[{ss ss+ sb s{ss so so so so*}}]", "do", "set", "name", prefix, id,
                              "public", true, "value", "name", person.name, "vms",
                              old_vms(plan, person.vms), "operate", old_vms(plan, person.operate),
-                             "teams", is_team ? NULL : old_teams(person.teams)));
+                             "pcs", old_pcs(plan, person.pcs), "teams",
+                             is_team ? NULL : old_teams(person.teams)));
+    note_pcs(plan, item, person.pcs);
     return plan_is(item, "ready") ? item : NULL;
 }
 
@@ -302,6 +364,7 @@ static void add_device(const struct plan *plan, const json_t *device)
 
 void plan_access(const struct plan *plan)
 {
+    plan_each(plan, "pcs", add_pc);
     plan_each(plan, "teams", add_team);
     plan_each(plan, "people", add_person);
 

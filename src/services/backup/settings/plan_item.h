@@ -60,7 +60,7 @@ static inline json_t *plan_find(const json_t *settings, const char *list, const 
 void plan_each(const struct plan *plan, const char *list,
                void (*add)(const struct plan *plan, const json_t *entry));
 
-/* plan_access.c: people, HTTPS, the VPN and devices. */
+/* plan_access.c: office PCs, people, HTTPS, the VPN and devices. */
 void plan_access(const struct plan *plan);
 /* plan_vms.c: VMs, with their users, ports, domains and notes. */
 void plan_vms(const struct plan *plan);

@@ -12,6 +12,7 @@
 #include "node/api/vm_view.h"
 #include "node/vms/directory.h"
 #include "services/devices/api/device_locks.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/people/access.h"
 #include "services/devices/people/view.h"
 #include "services/https/authority.h"
@@ -110,6 +111,28 @@ static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm,
     return with_lan(flows, &info->status.report.lan, json);
 }
 
+/* A person does not learn the PC's address in the office. */
+static json_t *pcs_json(const struct node_flows *flows, const struct person *person)
+{
+    json_auto_t *ids = people_reachable_pcs(flows->shared, person);
+    json_t *list = json_array();
+    char alias[PC_ADDRESS_TEXT];
+    struct pc_list pcs;
+    pcs_load(flows->shared, &pcs);
+    for (const struct pc *pc = pcs.at; pc < pcs.at + pcs.count; pc++) {
+        if (!ppn_json_has(ids, pc->id))
+            continue;
+
+        bool online = pc_sighting_by(flows, &flows->pool->identity.id, pc) == PC_ONLINE;
+        (void)json_array_append_new(
+            list, json_pack("{ss ss ss so sb so}", "id", pc->id, "name", pc->name, "ipv4",
+                            pc_address_text(pcs_block(flows->pool) + pc->number, alias), "ports",
+                            pc_ports_json(pc), "online", online, "teams",
+                            people_view_pc_teams(flows, person, pc)));
+    }
+    return list;
+}
+
 static void run(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
@@ -134,10 +157,11 @@ static void run(const struct node_call *call)
         (void)json_array_append_new(vms, item);
     }
     api_reply_json(call->request,
-                   json_pack("{so so sb sb so}", "id", people_id_json(person.id), "name",
+                   json_pack("{so so sb sb so so}", "id", people_id_json(person.id), "name",
                              people_name_json(person.name), "locked",
                              locked && people_may_operate_any(flows->shared, &person), "https",
-                             https_authority(flows) != NULL, "vms", vms));
+                             https_authority(flows) != NULL, "vms", vms, "pcs",
+                             pcs_json(flows, &person)));
 }
 
 const struct node_action node_action_me = {.no_vm = true, .run = run};

@@ -1,1 +1,1 @@
-ppn_subject(people LINK ppn_node_api PkgConfig::GNUTLS)
+ppn_subject(people LINK ppn_node_api ppn_pcs PkgConfig::GNUTLS)

@@ -71,6 +71,16 @@ json_t *people_reachable(const struct node_shared *shared, const struct person *
     return ids;
 }
 
+json_t *people_reachable_pcs(const struct node_shared *shared, const struct person *person)
+{
+    json_t *ids = json_array();
+    struct person team;
+    add_missing(ids, person->pcs);
+    for (uint32_t cursor = 0; people_next_team_of(shared, person, &cursor, &team);)
+        add_missing(ids, team.pcs);
+    return ids;
+}
+
 uint64_t people_access_revision(const struct node_shared *shared, const struct person *person)
 {
     uint64_t sum = person->revision;

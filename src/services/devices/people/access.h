@@ -2,8 +2,8 @@
 #pragma once
 
 /* What a person can use: their own grants, and those of their teams. Code that enforces or shows
- * access asks here, and does not read a person's lists. A grant is only an id, so these functions
- * do not depend on what it names. */
+ * access asks here, and does not read a person's lists. A grant is only an id, which may name a VM
+ * or an office PC that no longer exists. */
 
 #include "services/devices/people/people.h"
 
@@ -17,8 +17,9 @@ bool people_may_reach(const struct node_shared *shared, const struct person *per
 bool people_may_operate(const struct node_shared *shared, const struct person *person,
                         const struct ppn_request_id *vm);
 bool people_may_operate_any(const struct node_shared *shared, const struct person *person);
-/* Returns a new list with the id of everything that the person may reach, each once. */
+/* These return a new list with the id of each VM, or each office PC, that the person may reach. */
 json_t *people_reachable(const struct node_shared *shared, const struct person *person);
+json_t *people_reachable_pcs(const struct node_shared *shared, const struct person *person);
 
 /* A number that changes whenever the person or one of their teams does. */
 uint64_t people_access_revision(const struct node_shared *shared, const struct person *person);

@@ -99,10 +99,12 @@ bool people_read(uint64_t id, const json_t *value, struct person *person)
                               .name = json_string_value(json_object_get(value, "name")),
                               .vms = json_object_get(value, "vms"),
                               .operate = json_object_get(value, "operate"),
-                              .teams = json_object_get(value, "teams")};
+                              .teams = json_object_get(value, "teams"),
+                              .pcs = json_object_get(value, "pcs")};
     return id != 0 && person->name != NULL && people_name_valid(person->name) &&
            json_array_size(person->vms) <= PEOPLE_VMS_MAX &&
            json_array_size(person->operate) <= PEOPLE_VMS_MAX &&
+           json_array_size(person->pcs) <= PEOPLE_PCS_MAX &&
            json_array_size(person->teams) <= PEOPLE_MEMBERSHIPS_MAX;
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 /* People. Each is the shared setting "person/ID": {"name", "vms": [ID...], "operate": [ID...],
- * "teams": [ID...]}. A device's entry in the log names the person's id (admission_device_for), and
- * never changes.
+ * "pcs": [ID...], "teams": [ID...]}. A device's entry in the log names the person's id
+ * (admission_device_for), and never changes.
  *
  * A team is the setting "team/ID", which has the same form without "teams". Its members get all that
  * it is granted (access.h). People and teams share one set of names and ids.
@@ -18,9 +18,9 @@
  *   it is cloned, imported, or restored from a backup as a new VM       the new VM is not granted
  *   a node has the device's entry, but not yet the setting              nothing is granted there
  *   a node has the person, but not yet their team                       the team grants nothing there
- *   a node runs 0.6.0                 it ignores teams, and a person whom it changes leaves all teams
+ *   a node runs 0.6.0                 it ignores teams and PCs, and a person whom it changes loses both
  *   a node is cut off at a change     it keeps the old list, but access needs both ends to allow it
- *   two nodes change one person       each VM, each team and the name are merged separately; in a
+ *   two nodes change one person       each VM, PC and team, and the name, are merged separately; in a
  *                                     conflict, a removal of access or of the person wins (people_rules.c) */
 
 #include <jansson.h>
@@ -37,7 +37,7 @@ struct node_vm;
 #define PEOPLE_TEAM_PREFIX "team/"
 
 enum { PEOPLE_MAX = 256, PEOPLE_VMS_MAX = 64, PEOPLE_NAME_MAX = 63, PEOPLE_ID_DIGITS = 16 };
-enum { PEOPLE_TEAMS_MAX = 64, PEOPLE_MEMBERSHIPS_MAX = 16 };
+enum { PEOPLE_TEAMS_MAX = 64, PEOPLE_MEMBERSHIPS_MAX = 16, PEOPLE_PCS_MAX = 64 };
 
 extern const struct shared_rules people_rules, people_team_rules;
 
@@ -48,6 +48,9 @@ struct person {
     const char *name;
     const json_t *vms, *operate; /* lists of ids; `vms` includes `operate` */
     const json_t *teams;         /* a list of ids, which may name teams that were removed */
+    /* Likewise for office PCs. They are not in `vms`, because 0.6.0 would write an outdated list
+     * back without showing them. */
+    const json_t *pcs;
     bool is_team;
 };
 

@@ -6,9 +6,10 @@
 #include "services/devices/people/people.h"
 
 #define ACCESS "access to VMs"
+#define PCS    "access to office PCs"
 #define TEAMS  "teams"
 
-/* A person cannot have more VMs than the limit, or operate one that they cannot reach. */
+/* A person cannot have more VMs or PCs than the limit, or operate a VM that they cannot reach. */
 static const char *repair(json_t *person)
 {
     json_t *vms = json_object_get(person, "vms"), *operate = json_object_get(person, "operate");
@@ -20,7 +21,11 @@ static const char *repair(json_t *person)
         if (!ppn_json_has(vms, json_string_value(json_array_get(operate, i))))
             (void)json_array_remove(operate, i);
     }
-    return json_array_size(vms) + json_array_size(operate) < before ? ACCESS : NULL;
+
+    const char *changed = json_array_size(vms) + json_array_size(operate) < before ? ACCESS : NULL;
+    while (json_array_remove(json_object_get(person, "pcs"), PEOPLE_PCS_MAX) == 0)
+        changed = PCS;
+    return changed;
 }
 
 static const char *repair_person(json_t *person)
@@ -36,6 +41,7 @@ const struct shared_rules people_rules = {
     .fields = (const struct shared_field[]){{.key = "name", .title = "name"},
                                             {.key = "vms", .title = ACCESS, .set = true},
                                             {.key = "operate", .title = ACCESS, .set = true},
+                                            {.key = "pcs", .title = PCS, .set = true},
                                             {.key = "teams", .title = TEAMS, .set = true},
                                             {}},
     .removal = SHARED_REMOVAL_IS_FINAL,
@@ -47,6 +53,7 @@ const struct shared_rules people_team_rules = {
     .fields = (const struct shared_field[]){{.key = "name", .title = "name"},
                                             {.key = "vms", .title = ACCESS, .set = true},
                                             {.key = "operate", .title = ACCESS, .set = true},
+                                            {.key = "pcs", .title = PCS, .set = true},
                                             {}},
     .removal = SHARED_REMOVAL_IS_FINAL,
     .repair = repair,

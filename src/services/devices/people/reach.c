@@ -4,17 +4,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/json.h"
 #include "lib/base/log.h"
+#include "lib/model/endpoint.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 #include "node/reach/names.h"
+#include "node/reach/names_text.h"
 #include "node/reach/transit.h"
+#include "services/devices/pcs/gateway.h"
+#include "services/devices/pcs/pcs.h"
 #include "services/devices/people/access.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 
 struct dns_server {
-    const struct node_shared *shared;
+    const struct node_flows *flows;
     uint64_t person;
     struct node_names *names; /* NULL if the server is not running */
 };
@@ -24,6 +29,7 @@ struct people_reach {
     struct node_shared_watch watch;
     struct os_closure update;
     bool full;
+    struct pcs_gateway *gateway;
     struct dns_server servers[VM_PEOPLE_DEVICES_MAX]; /* indexed by port */
 };
 
@@ -95,14 +101,39 @@ static void update_grants(struct people_reach *reach)
         vm_nic_grants(nic, search.grants, search.count);
 }
 
+static json_t *pcs_of(const struct node_shared *shared, uint64_t id)
+{
+    struct person person;
+    return people_find(shared, id, &person) ? people_reachable_pcs(shared, &person) : nullptr;
+}
+
 /* ---- names ---- */
 
 static bool shows(const void *context, const struct ppn_request_id *vm)
 {
     const struct dns_server *server = context;
     struct person person;
-    return people_find(server->shared, server->person, &person) &&
-           people_may_reach(server->shared, &person, vm);
+    return people_find(server->flows->shared, server->person, &person) &&
+           people_may_reach(server->flows->shared, &person, vm);
+}
+
+static struct node_named_machine *name_pcs(const void *context, uint32_t *count)
+{
+    static struct node_named_machine named[PCS_MAX];
+    static struct pc_list pcs;
+    const struct dns_server *server = context;
+    json_auto_t *ids = pcs_of(server->flows->shared, server->person);
+    pcs_load(server->flows->shared, &pcs);
+
+    *count = 0;
+    for (const struct pc *pc = pcs.at; pc < pcs.at + pcs.count; pc++) {
+        if (!ppn_json_has(ids, pc->id))
+            continue;
+        named[*count].name = pc->name;
+        ppn_address_from_ipv4(pcs_block(server->flows->pool) + pc->number,
+                              named[(*count)++].address);
+    }
+    return named;
 }
 
 static void update_servers(struct people_reach *reach)
@@ -120,11 +151,13 @@ static void update_servers(struct people_reach *reach)
     }
     for (uint32_t i = 0; i < VM_PEOPLE_DEVICES_MAX; i++) {
         struct dns_server *server = &reach->servers[i];
-        const struct node_names_view view = {
-            .port = (uint16_t)(VM_PEOPLE_DNS_PORT_FIRST + i), .shows = shows, .context = server};
+        const struct node_names_view view = {.port = (uint16_t)(VM_PEOPLE_DNS_PORT_FIRST + i),
+                                             .shows = shows,
+                                             .hosts = name_pcs,
+                                             .context = server};
         if (server->person != wanted[i]) {
             node_names_close(server->names);
-            *server = (struct dns_server){.shared = flows->shared, .person = wanted[i]};
+            *server = (struct dns_server){.flows = flows, .person = wanted[i]};
         }
         if (server->person != 0 && server->names == NULL)
             server->names = node_names_open(flows->pool, flows->directory, &view);
@@ -139,6 +172,7 @@ void people_reach_update(struct people_reach *reach)
     if (reach == NULL)
         return;
     update_grants(reach);
+    pcs_gateway_update(reach->gateway);
     update_servers(reach);
 }
 
@@ -158,6 +192,11 @@ struct people_reach *people_reach_open(const struct node_flows *flows)
     struct people_reach *reach = calloc(1, sizeof(*reach));
     if (reach == NULL)
         return NULL;
+    reach->gateway = pcs_gateway_open(flows, pcs_of);
+    if (reach->gateway == NULL) {
+        free(reach);
+        return NULL;
+    }
     reach->flows = flows;
     reach->watch = (struct node_shared_watch){.changed = update, .context = reach};
     node_shared_watch(flows->shared, &reach->watch);
@@ -173,5 +212,6 @@ void people_reach_close(struct people_reach *reach)
     os_defer_cancel(reach->flows->pool->loop, &reach->update);
     for (uint32_t i = 0; i < VM_PEOPLE_DEVICES_MAX; i++)
         node_names_close(reach->servers[i].names);
+    pcs_gateway_close(reach->gateway);
     free(reach);
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Tells the firewall which VMs the devices of people reach (vm/net/vm_people_rules.h), and runs a
- * DNS server for each such device whose tunnel ends here. Each node knows all grants, so its rules
- * are ready when a VM moves to it. */
+/* Tells the firewall which VMs (vm/net/vm_people_rules.h) and office PCs
+ * (services/devices/pcs/gateway.h) the devices of people reach, and runs a DNS server for each such
+ * device whose tunnel ends here. Each node knows all grants, so its rules are ready when a VM moves to
+ * it. */
 
 struct node_flows;
 struct people_reach;

@@ -15,8 +15,11 @@
 #include "node/api/find.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
+#include "services/devices/pcs/pcs.h"
 #include "services/devices/people/access.h"
 #include "services/devices/people/view.h"
+
+static_assert((int)PEOPLE_PCS_MAX >= (int)PCS_MAX, "a person can have every PC");
 
 static void list(const struct node_call *call)
 {
@@ -119,6 +122,8 @@ static void check_fields(struct api_fields *fields, void *)
     json_decref(name);
     check_lists(fields, &vms_keys);
     check_lists(fields, &operate_keys);
+    check_list(fields, "add_pcs", "office PCs");
+    check_list(fields, "remove_pcs", "office PCs");
     api_field_bool(fields, "dry_run", &(bool){});
 }
 
@@ -239,71 +244,123 @@ static bool make_lists(const struct node_call *call, const struct person *old, j
     return true;
 }
 
-/* `text` is an id or a name. Returns 0 after answering the request with an error. */
-static uint64_t resolve_team(const struct node_call *call, const char *text)
+/* ---- lists that a request changes only item by item: teams and office PCs ---- */
+
+struct references {
+    const char *add, *remove; /* the fields of the request */
+    size_t max;
+    const char *contradiction;
+    /* `text` is an id or a name. Returns the id, or NULL after answering with an error. */
+    json_t *(*resolve)(const struct node_call *call, const char *text);
+    bool (*exists)(const struct node_shared *shared, const char *id);
+};
+
+static json_t *resolve_team(const struct node_call *call, const char *text)
 {
     struct person team;
     uint64_t found = 0;
     uint32_t count = 0;
     for (uint32_t cursor = 0; people_next_team(call->flows->shared, &cursor, &team);) {
         if (team.id == people_id_parse(text))
-            return team.id;
+            return people_id_json(team.id);
         if (strcmp(team.name, text) == 0 && count++ == 0)
             found = team.id;
     }
     if (count == 1)
-        return found;
+        return people_id_json(found);
 
     api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE),
                    "%s called %s; see {next}", count == 0 ? "no team is" : "several teams are",
                    people_name_valid(text) ? text : "that");
-    return 0;
+    return nullptr;
 }
 
-/* Appends the ids of the teams in this field of the request, unless `ids` has them. */
-static bool resolve_teams(const struct node_call *call, const char *key, json_t *ids)
+static bool team_exists(const struct node_shared *shared, const char *id)
+{
+    return people_find_team(shared, people_id_parse(id), &(struct person){});
+}
+
+static json_t *resolve_pc(const struct node_call *call, const char *text)
+{
+    struct pc_list pcs;
+    pcs_load(call->flows->shared, &pcs);
+    const struct pc *pc = pcs_find(&pcs, text);
+    if (pc != nullptr)
+        return json_string(pc->id);
+
+    api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHOW_VPN),
+                   "no office PC is called %s, or several are; see {next}",
+                   people_name_valid(text) ? text : "that");
+    return nullptr;
+}
+
+static bool pc_exists(const struct node_shared *shared, const char *id)
+{
+    struct pc_list pcs;
+    pcs_load(shared, &pcs);
+    return pcs_find(&pcs, id) != nullptr;
+}
+
+static const struct references team_references = {
+    .add = "add_teams",
+    .remove = "remove_teams",
+    .max = PEOPLE_MEMBERSHIPS_MAX,
+    .contradiction = "a person cannot both join and leave the same team",
+    .resolve = resolve_team,
+    .exists = team_exists};
+static const struct references pc_references = {
+    .add = "add_pcs",
+    .remove = "remove_pcs",
+    .max = PEOPLE_PCS_MAX,
+    .contradiction = "you cannot both add and remove the same office PC",
+    .resolve = resolve_pc,
+    .exists = pc_exists};
+
+/* Appends the ids of what this field of the request names, unless `ids` has them. */
+static bool resolve_all(const struct node_call *call, const struct references *kind,
+                        const char *key, json_t *ids)
 {
     const json_t *typed = json_object_get(call->body, key);
     for (size_t i = 0; i < json_array_size(typed); i++) {
-        uint64_t team = resolve_team(call, json_string_value(json_array_get(typed, i)));
-        if (team == 0)
+        json_auto_t *id = kind->resolve(call, json_string_value(json_array_get(typed, i)));
+        if (id == nullptr)
             return false;
-        if (!people_is_member(&(struct person){.teams = ids}, team))
-            (void)json_array_append_new(ids, people_id_json(team));
+        if (!ppn_json_has(ids, json_string_value(id)))
+            (void)json_array_append(ids, id);
     }
     return true;
 }
 
-/* Fills `ids` with the person's teams as the request leaves them. A team that this node does not
- * know may still be on its way here, so it is dropped only to stay within the limit. */
-static bool make_teams(const struct node_call *call, const struct person *old, json_t *ids)
+/* Fills `ids` with the list `old` as the request leaves it. An item that this node does not know may
+ * still be on its way here, so it is dropped only to stay within the limit. */
+static bool make_references(const struct node_call *call, const struct references *kind,
+                            const json_t *old, json_t *ids)
 {
     json_auto_t *left = json_array();
-    struct person team;
-    if (!resolve_teams(call, "remove_teams", left))
+    if (!resolve_all(call, kind, kind->remove, left))
         return false;
 
-    for (size_t i = 0; i < json_array_size(old->teams); i++) {
-        json_t *id = json_array_get(old->teams, i);
+    for (size_t i = 0; i < json_array_size(old); i++) {
+        json_t *id = json_array_get(old, i);
         if (json_is_string(id) && !ppn_json_has(left, json_string_value(id)))
             (void)json_array_append(ids, id);
     }
-    if (!resolve_teams(call, "add_teams", ids))
+    if (!resolve_all(call, kind, kind->add, ids))
         return false;
 
     for (size_t i = json_array_size(ids); i-- > 0;) {
         const char *id = json_string_value(json_array_get(ids, i));
         if (ppn_json_has(left, id)) {
-            api_reply_error(call->request, PPN_ERROR_INVALID,
-                            "a person cannot both join and leave the same team");
+            api_reply_error(call->request, PPN_ERROR_INVALID, "%s", kind->contradiction);
             return false;
         }
-        if (json_array_size(ids) > PEOPLE_MEMBERSHIPS_MAX &&
-            !people_find_team(call->flows->shared, people_id_parse(id), &team))
+        if (json_array_size(ids) > kind->max && !kind->exists(call->flows->shared, id))
             (void)json_array_remove(ids, i);
     }
     return true;
 }
+
+/* ---- saving ---- */
 
 typedef bool next_fn(const struct node_shared *shared, uint32_t *cursor, struct person *person);
 
@@ -349,13 +406,14 @@ static void save(const struct node_call *call, const struct person *old)
         api_reply_failure(call->request, &failure);
         return;
     }
-    json_auto_t *value = json_pack("{ss s[] s[]}", "name", name, "vms", "operate");
+    json_auto_t *value = json_pack("{ss s[] s[] s[]}", "name", name, "vms", "operate", "pcs");
     if (value == NULL || (!old->is_team && !ppn_json_put(value, "teams", json_array()))) {
         api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
     if (!make_lists(call, old, json_object_get(value, "vms"), json_object_get(value, "operate")) ||
-        !make_teams(call, old, json_object_get(value, "teams")))
+        !make_references(call, &pc_references, old->pcs, json_object_get(value, "pcs")) ||
+        !make_references(call, &team_references, old->teams, json_object_get(value, "teams")))
         return;
 
     if (people_read(old->id, value, &person)) {

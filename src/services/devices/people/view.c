@@ -6,6 +6,7 @@
 #include "node/pool/flows.h"
 #include "node/vms/directory.h"
 #include "pool/admission/admission.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/people/access.h"
 
 bool people_find_listed(const struct node_flows *flows, const json_t *list, size_t index,
@@ -73,15 +74,41 @@ static json_t *access_json(const struct node_flows *flows, const struct person *
     return access;
 }
 
-static json_t *devices_json(const struct node_flows *flows, const struct person *person)
+json_t *people_view_pc_teams(const struct node_flows *flows, const struct person *person,
+                             const struct pc *pc)
 {
-    struct admission_device_state state;
-    json_t *devices = json_array();
-    for (uint32_t i = 0; admission_device_at(flows->pool->log, i, &state); i++) {
-        if (state.person == person->id && !state.revoked)
-            (void)json_array_append_new(devices, json_string(state.device.name));
+    json_t *teams = json_array();
+    struct person team;
+    for (uint32_t cursor = 0; people_next_team_of(flows->shared, person, &cursor, &team);) {
+        if (ppn_json_has(team.pcs, pc->id))
+            (void)json_array_append_new(teams, named_json(&team));
     }
-    return devices;
+    return teams;
+}
+
+const char *people_tunnel_misses(const struct node_flows *flows, const struct node_device *device,
+                                 const struct pc *pc)
+{
+    struct node_member machine;
+    bool misses = node_member_by_id(flows->pool, &device->node, &machine) &&
+                  node_member_alive(flows->pool, &machine.id) &&
+                  !pc_is_found(pc_sighting_by(flows, &machine.id, pc));
+    return misses ? machine.name : nullptr;
+}
+
+static json_t *pc_problem_json(const struct node_flows *flows, const struct person *person,
+                               const struct pc *pc)
+{
+    const struct pc_status status = pc_status(flows, pc, nullptr);
+    struct node_device device;
+    for (uint32_t cursor = 0; status.online && node_device_next(flows->pool, &cursor, &device);) {
+        const char *machine =
+            device.person == person->id ? people_tunnel_misses(flows, &device, pc) : nullptr;
+        if (machine != nullptr)
+            return json_sprintf("%s connects through %s, which cannot forward to it", device.name,
+                                machine);
+    }
+    return status.problem[0] != '\0' ? json_string(status.problem) : nullptr;
 }
 
 static void insert_by_name(json_t *list, json_t *item)
@@ -91,6 +118,33 @@ static void insert_by_name(json_t *list, json_t *item)
                                                 ppn_json_text(item, "name")) <= 0)
         at++;
     (void)json_array_insert_new(list, at, item);
+}
+
+static json_t *pcs_json(const struct node_flows *flows, const struct person *person)
+{
+    json_auto_t *ids = people_reachable_pcs(flows->shared, person);
+    json_t *list = json_array();
+    struct pc_list pcs;
+    pcs_load(flows->shared, &pcs);
+    for (const struct pc *pc = pcs.at; pc < pcs.at + pcs.count; pc++) {
+        if (ppn_json_has(ids, pc->id))
+            insert_by_name(list, json_pack("{ss ss sb so so*}", "id", pc->id, "name", pc->name,
+                                           "direct", ppn_json_has(person->pcs, pc->id), "teams",
+                                           people_view_pc_teams(flows, person, pc), "problem",
+                                           pc_problem_json(flows, person, pc)));
+    }
+    return list;
+}
+
+static json_t *devices_json(const struct node_flows *flows, const struct person *person)
+{
+    struct admission_device_state state;
+    json_t *devices = json_array();
+    for (uint32_t i = 0; admission_device_at(flows->pool->log, i, &state); i++) {
+        if (state.person == person->id && !state.revoked)
+            (void)json_array_append_new(devices, json_string(state.device.name));
+    }
+    return devices;
 }
 
 static json_t *members_json(const struct node_flows *flows, const struct person *team)
@@ -108,6 +162,7 @@ json_t *people_view(const struct node_flows *flows, const struct person *person)
 {
     json_t *view = named_json(person);
     (void)ppn_json_put(view, "vms", vms_json(flows, person));
+    (void)ppn_json_put(view, "pcs", pcs_json(flows, person));
     if (person->is_team) {
         (void)ppn_json_put(view, "members", members_json(flows, person));
     } else {
@@ -129,6 +184,20 @@ json_t *people_view_all(const struct node_flows *flows)
     return json_pack("{so so}", "people", people, "teams", teams);
 }
 
+static void add_removed_pcs(const struct node_shared *shared, const struct person *old,
+                            const struct person *person, json_t *removed)
+{
+    json_auto_t *before = people_reachable_pcs(shared, old);
+    json_auto_t *after = people_reachable_pcs(shared, person);
+    struct pc_list pcs;
+    pcs_load(shared, &pcs);
+    for (const struct pc *pc = pcs.at; pc < pcs.at + pcs.count; pc++) {
+        if (ppn_json_has(before, pc->id) && !ppn_json_has(after, pc->id))
+            (void)json_array_append_new(removed, json_pack("{ss ss ss}", "id", pc->id, "name",
+                                                           pc->name, "access", "reach"));
+    }
+}
+
 json_t *people_view_removed(const struct node_flows *flows, const struct person *old,
                             const struct person *person)
 {
@@ -148,5 +217,6 @@ json_t *people_view_removed(const struct node_flows *flows, const struct person 
                                                            "name", vm.info.config.name, "access",
                                                            reaches ? "operate" : "reach"));
     }
+    add_removed_pcs(shared, old, person, removed);
     return removed;
 }

@@ -9,6 +9,7 @@
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 #include "node/pool/too_old.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/vpn/core/election.h"
 
 static bool is_in_office(const struct node_pool *pool, const struct vpn_config *config,
@@ -130,24 +131,27 @@ bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *conf
     return node_lan_in(&config->lan, &profile, placed ? &server : &profile);
 }
 
-static struct vpn_candidate candidate_of(const struct node_pool *pool,
+static struct vpn_candidate candidate_of(const struct node_flows *flows,
                                          const struct vpn_config *config,
                                          const struct ppn_node_id *member)
 {
+    const struct node_pool *pool = flows->pool;
     return (struct vpn_candidate){.available = node_member_alive(pool, member) &&
                                                vpn_relay_may_serve(pool, config, member),
                                   .is_server = ppn_node_id_equal(&pool->vpn_server, member),
-                                  .in_office = is_in_office(pool, config, member)};
+                                  .in_office = is_in_office(pool, config, member),
+                                  .has_pcs = pcs_found_by(flows, member)};
 }
 
-bool vpn_relay_should_bind(const struct node_pool *pool, const struct vpn_config *config)
+bool vpn_relay_should_bind(const struct node_flows *flows, const struct vpn_config *config)
 {
-    struct vpn_candidate self = candidate_of(pool, config, &pool->identity.id);
+    const struct node_pool *pool = flows->pool;
+    struct vpn_candidate self = candidate_of(flows, config, &pool->identity.id);
     bool binds = vpn_relay_may_serve(pool, config, &pool->identity.id);
     struct node_member other;
 
     for (uint32_t cursor = 0; binds && node_member_next(pool, &cursor, &other);)
-        binds = !vpn_outranks(candidate_of(pool, config, &other.id), self);
+        binds = !vpn_outranks(candidate_of(flows, config, &other.id), self);
     return binds;
 }
 

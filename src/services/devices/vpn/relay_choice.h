@@ -33,7 +33,7 @@ bool vpn_relay_is_eligible(const struct node_pool *pool, const struct vpn_config
 bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *config,
                    const struct ppn_node_id *member);
 /* Whether this member should bind at the relay now. */
-bool vpn_relay_should_bind(const struct node_pool *pool, const struct vpn_config *config);
+bool vpn_relay_should_bind(const struct node_flows *flows, const struct vpn_config *config);
 
 /* The HOST:PORT for new devices, with or without a relay. */
 void vpn_endpoint_text(const struct node_pool *pool, const struct vpn_config *config,

@@ -221,7 +221,7 @@ static bool keep_bind(struct node_vpn *vpn, const struct vpn_config *config)
     const struct node_pool *pool = vpn->flows->pool;
     struct vpn_relay_endpoints relay;
     struct ppn_failure failure;
-    bool wanted = config != NULL && vpn_relay_should_bind(pool, config);
+    bool wanted = config != NULL && vpn_relay_should_bind(vpn->flows, config);
 
     if (!wanted || vpn_relay_locate(pool, &config->relay.node, &relay, NULL) != PPN_OK) {
         vpn_bind_stop(&vpn->bind);

@@ -2,7 +2,7 @@
 import { Fragment } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { toError } from "../../api/client.ts";
-import type { Person, Team } from "../../api/schema.ts";
+import type { GrantedPc, Person, Team } from "../../api/schema.ts";
 import { displayName } from "../../lib/names.ts";
 import { href } from "../../lib/route.ts";
 import { usePool } from "../../store/live.ts";
@@ -21,15 +21,17 @@ import {
 import type { App } from "../app/useApp.ts";
 import { throughTeams } from "./access.ts";
 
-export function Uses({ vms: granted }: { vms: Team["vms"] | Person["access"] }) {
+const sourceOf = ({ direct, teams }: Pick<GrantedPc, "direct" | "teams">) =>
+  teams.length > 0 && `${direct ? "also " : ""}${throughTeams(teams.map((team) => team.name))}`;
+
+export function Uses({ vms: granted, pcs }: { vms: Team["vms"] | Person["access"]; pcs: GrantedPc[] }) {
   const { vms } = usePool();
   const names = granted.map((given) => {
     const name = displayName(vms.find(({ id }) => id === given.id) ?? given);
-    const teams =
-      "teams" in given && given.teams.length > 0 && `${given.direct ? "also " : ""}${throughTeams(given.teams.map((team) => team.name))}`;
-    const notes = [given.operate && "can start and stop it", teams].filter(Boolean);
+    const notes = [given.operate && "can start and stop it", "teams" in given && sourceOf(given)].filter(Boolean);
     return notes.length > 0 ? `${name} (${notes.join("; ")})` : name;
   });
+  names.push(...pcs.map((pc) => `${pc.name} (${["office PC", sourceOf(pc)].filter(Boolean).join("; ")})`));
   return <>{names.length > 0 ? `Has access to ${names.join(", ")}` : "Has no access yet"}</>;
 }
 

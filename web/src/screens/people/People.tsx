@@ -17,6 +17,7 @@ import { FOLDERS_RECIPE, isShare } from "../shared/apps.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { OwnerOnly } from "../shared/OwnerOnly.tsx";
 import { Links, Permissions, Uses } from "./Grants.tsx";
+import { OfficePcs, PcProblems } from "./OfficePcs.tsx";
 import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm.tsx";
 import { SuspendedLogins, Suspensions } from "./Suspended.tsx";
 import { TeamScreen, Teams } from "./Teams.tsx";
@@ -76,7 +77,12 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
     </>
   );
   return (
-    <Page title={person.name} back={["People", href("people")]} lead={<Uses vms={person.access} />} actions={own && actions}>
+    <Page
+      title={person.name}
+      back={["People", href("people")]}
+      lead={<Uses vms={person.access} pcs={person.pcs} />}
+      actions={own && actions}
+    >
       {person.teams.length > 0 && (
         <p>
           Teams: <Links to={person.teams} />
@@ -90,6 +96,7 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
             </Note>
           ),
       )}
+      <PcProblems pcs={person.pcs} />
       <div class="columns">
         {own && appsOf(person.access, vms).map((vm) => <PersonApp key={vm.id} vm={vm} person={person} />)}
         <Devices person={person} />
@@ -100,8 +107,8 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
 
 const accessCell = (person: Person) => (
   <>
-    <Uses vms={person.access} />
-    {person.access.map(
+    <Uses vms={person.access} pcs={person.pcs} />
+    {[...person.access, ...person.pcs].map(
       (vm) =>
         vm.problem && (
           <span key={vm.id} class="hint toned warn">
@@ -114,7 +121,7 @@ const accessCell = (person: Person) => (
 
 const COLUMNS: Column<Person>[] = [
   { key: "name", title: "Name", sort: ({ name }) => name, cell: ({ id, name }) => <a href={href("people", id)}>{name}</a> },
-  { key: "access", title: "Access", sort: ({ access }) => access.length, cell: accessCell },
+  { key: "access", title: "Access", sort: ({ access, pcs }) => access.length + pcs.length, cell: accessCell },
   {
     key: "devices",
     title: "Devices",
@@ -138,7 +145,7 @@ function PeopleTable({ people, reload }: { people: Person[]; reload: () => void 
         rows={people}
         id={({ id }) => id}
         name={({ name }) => name}
-        text={(person) => [person, ...person.teams, ...person.access].map(({ name }) => name).join(" ")}
+        text={(person) => [person, ...person.teams, ...person.access, ...person.pcs].map(({ name }) => name).join(" ")}
         columns={COLUMNS}
         filters={[{ key: "vm", title: "VM", values: ({ access }) => access.map(({ name }) => name) }]}
         actions={own ? actions : undefined}
@@ -170,6 +177,7 @@ export function People({ route: [id] }: { route: string[] }) {
       {own && shares.map((vm) => <SuspendedLogins key={vm.id} vm={vm} />)}
       {data && <PeopleTable people={data.people} reload={reload} />}
       {data && <Teams teams={data.teams} proposed={proposed} reload={reload} />}
+      {data && <OfficePcs />}
       <OwnerOnly what="add, change or remove a person" />
     </Page>
   );

@@ -14,14 +14,15 @@ import { publishedShare } from "../app/office.ts";
 import { useApp } from "../app/useApp.ts";
 import { Opens } from "../shared/Opens.tsx";
 import { usePorts } from "../vm/Address.tsx";
-import { type Access, accessChanges, accessTo, teamChanges, throughTeams } from "./access.ts";
+import { type Access, accessChanges, accessTo, pcChanges, teamChanges, throughTeams } from "./access.ts";
+import { PcAccess, usePcs } from "./OfficePcs.tsx";
 import { usePeople } from "./usePeople.ts";
 import { VmAccess } from "./VmAccess.tsx";
 
 export const appsOf = (given: Team["vms"], vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && given.some(({ id }) => id === vm.id));
 
 /** A new person or team has no id. */
-type Draft = Pick<Team, "name" | "vms"> & { id?: string };
+type Draft = Pick<Team, "name" | "vms" | "pcs"> & { id?: string };
 
 interface AccessFormProps {
   noun: "person" | "team";
@@ -37,6 +38,9 @@ export function AccessForm({ noun, draft, teams = [], children, onSave, onClose 
   const [opened] = useState(draft);
   const [name, setName] = useState(draft.name);
   const [access, setAccess] = useState(accessTo(draft.vms));
+  const ownPcs = opened.pcs.filter(({ direct }) => direct).map(({ id }) => id);
+  const [chosenPcs, setChosenPcs] = useState(ownPcs);
+  const pcs = usePcs().data?.pcs ?? [];
   const { vms } = usePool();
   // Access to a VM that is in the trash is kept, so the form still lists it.
   const offered = [
@@ -45,17 +49,20 @@ export function AccessForm({ noun, draft, teams = [], children, onSave, onClose 
   ];
   const having = (wanted: Access[string]) => offered.map(({ id }) => id).filter((id) => access[id] === wanted);
   const changes = accessChanges(draft.id ? accessTo(opened.vms) : {}, access);
-  const namesOf = (ids: string[]) => list(offered.filter(({ id }) => ids.includes(id)).map((vm) => vm.name));
+  const changedPcs = pcChanges(ownPcs, chosenPcs);
+  const removed = [...changes.remove_vms, ...changedPcs.remove_pcs];
+  const namesOf = (ids: string[]) => list([...offered, ...opened.pcs].filter(({ id }) => ids.includes(id)).map((vm) => vm.name));
   const inherited = teams.flatMap((team) => team.vms);
-  const lost = changes.remove_vms.filter((id) => !inherited.some((vm) => vm.id === id));
+  const hasAny = (team: Team, ids: string[]) => [...team.vms, ...team.pcs].some(({ id }) => ids.includes(id));
+  const lost = removed.filter((id) => !teams.some((team) => hasAny(team, [id])));
   const lowered = changes.remove_operate.filter((id) => !inherited.some((vm) => vm.id === id && vm.operate));
-  const kept = [...changes.remove_vms, ...changes.remove_operate].filter((id) => !lost.includes(id) && !lowered.includes(id));
-  const keeping = teams.filter((team) => team.vms.some(({ id }) => kept.includes(id))).map((team) => team.name);
+  const kept = [...removed, ...changes.remove_operate].filter((id) => !lost.includes(id) && !lowered.includes(id));
+  const keeping = teams.filter((team) => hasAny(team, kept)).map((team) => team.name);
   const save = () =>
     onSave(
       draft.id
-        ? { ...changes, name: name.trim() === opened.name ? undefined : name.trim() }
-        : { name: name.trim(), vms: having("use"), operate: having("operate") },
+        ? { ...changes, ...changedPcs, name: name.trim() === opened.name ? undefined : name.trim() }
+        : { name: name.trim(), vms: having("use"), operate: having("operate"), add_pcs: chosenPcs },
     );
   const [title, action] = draft.id ? [`Change ${draft.name}`, "Save"] : [`Add a ${noun}`, `Add the ${noun}`];
   const legend = teams.length > 0 ? "What else this person can use" : `What this ${noun} can use`;
@@ -65,6 +72,7 @@ export function AccessForm({ noun, draft, teams = [], children, onSave, onClose 
       {children}
       <VmAccess legend={legend} vms={offered} access={access} onChange={setAccess} />
       {having("operate").length > 0 && <Note>Anyone who can start and stop a VM can also use its screen and serial console.</Note>}
+      <PcAccess pcs={pcs} chosen={chosenPcs} onChange={setChosenPcs} />
       {lost.length > 0 && (
         <Note tone="warn">
           {draft.name} will no longer be able to use {namesOf(lost)}.
@@ -105,11 +113,11 @@ export function PersonForm({ person, onSaved, onClose }: FormProps) {
       {teams.length > 0 && (
         <fieldset class="vm-access stack">
           <legend>Teams</legend>
-          {teams.map(({ id, name, vms }) => (
+          {teams.map(({ id, name, vms, pcs }) => (
             <Checkbox
               key={id}
               label={name}
-              hint={vms.length > 0 && `Has access to ${list(vms.map((vm) => vm.name))}`}
+              hint={vms.length + pcs.length > 0 && `Has access to ${list([...vms, ...pcs].map((one) => one.name))}`}
               checked={chosen.includes(id)}
               onChange={(on) => setChosen(on ? [...chosen, id] : chosen.filter((other) => other !== id))}
             />
@@ -141,7 +149,7 @@ function FirstLogin({ vm, person }: { vm: Vm; person: Person }) {
 export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean; onChange: () => void }) {
   const [added, setAdded] = useState<Person>();
   const pool = usePool();
-  const proposed = { name: "", teams: [], vms: vms.map(({ id, name }) => ({ id, name, operate: false })) };
+  const proposed = { name: "", teams: [], pcs: [], vms: vms.map(({ id, name }) => ({ id, name, operate: false })) };
   const show = (person?: Person) => {
     setAdded(person && appsOf(person.access, pool.vms).length > 0 ? person : undefined);
     onChange();

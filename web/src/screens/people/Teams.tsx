@@ -36,8 +36,8 @@ function RemoveTeam({ team, onRemoved, onClose }: { team: Team; onRemoved: () =>
   return (
     <FormDialog title={`Remove ${team.name}`} action="Remove" danger onClose={onClose} onSubmit={remove}>
       <p>
-        Its members lose the access that this team gave them: to VMs immediately, and to folders within a minute. No people or files are
-        deleted.
+        Its members lose the access that this team gave them: to VMs and PCs immediately, and to folders within a minute. No people or files
+        are deleted.
       </p>
     </FormDialog>
   );
@@ -60,7 +60,12 @@ export function TeamScreen({ team, reload }: { team: Team; reload: () => void })
     </>
   );
   return (
-    <Page title={`Team ${team.name}`} back={["People", href("people")]} lead={<Uses vms={team.vms} />} actions={own && actions}>
+    <Page
+      title={`Team ${team.name}`}
+      back={["People", href("people")]}
+      lead={<Uses vms={team.vms} pcs={team.pcs} />}
+      actions={own && actions}
+    >
       <div class="columns">
         {own && shares.map((vm) => <TeamFolders key={vm.id} vm={vm} team={team} />)}
         <Card title="Members">
@@ -74,7 +79,7 @@ export function TeamScreen({ team, reload }: { team: Team; reload: () => void })
 
 /** `proposed` has the VMs that are preselected for a new team. */
 export function Teams({ teams, proposed, reload }: { teams: Team[]; proposed: Vm[]; reload: () => void }) {
-  const draft = { name: "", vms: proposed.map(({ id, name }) => ({ id, name, operate: false })) };
+  const draft = { name: "", pcs: [], vms: proposed.map(({ id, name }) => ({ id, name, operate: false })) };
   const save = async (body: object) => {
     const { team } = await request<Answer<"team_add">>("POST", "/v1/teams", body);
     reload();
@@ -91,12 +96,12 @@ export function Teams({ teams, proposed, reload }: { teams: Team[]; proposed: Vm
         <p class="muted">Give folders and VMs to a team, and each of its members gets that access.</p>
       ) : (
         <ul class="rows">
-          {teams.map(({ id, name, vms, members }) => (
+          {teams.map(({ id, name, vms, pcs, members }) => (
             <li key={id}>
               <div>
                 <a href={href("people", id)}>{name}</a>
                 <span class="hint">
-                  <Uses vms={vms} />
+                  <Uses vms={vms} pcs={pcs} />
                 </span>
               </div>
               <span class="hint">{count(members.length, "member")}</span>

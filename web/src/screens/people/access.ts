@@ -15,6 +15,11 @@ export const teamChanges = (before: string[], after: string[]) => ({
   remove_teams: before.filter((id) => !after.includes(id)),
 });
 
+export const pcChanges = (before: string[], after: string[]) => ({
+  add_pcs: after.filter((id) => !before.includes(id)),
+  remove_pcs: before.filter((id) => !after.includes(id)),
+});
+
 /** The request names only the differences, so that it cannot undo what someone else changed while the form was open. */
 export function accessChanges(before: Access, after: Access) {
   const ids = Object.keys({ ...before, ...after });

@@ -4,10 +4,11 @@ import type { Answer, Vm } from "../../api/schema.ts";
 import { href, useRoute } from "../../lib/route.ts";
 import { vmState } from "../../lib/states.ts";
 import { useGet, useTick } from "../../store/hooks.ts";
-import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui/index.ts";
+import { Badge, Card, Copy, Empty, LinkButton, Loading, Note, Page } from "../../ui/index.ts";
 import { Toasts } from "../../ui/Toasts.tsx";
 import { Console, type ConsoleKind } from "../console/Console.tsx";
 import { throughTeams } from "../people/access.ts";
+import { pcState, portsText, REMOTE_DESKTOP } from "../people/pcs.ts";
 import { isShare } from "../shared/apps.ts";
 import { Trust } from "../shared/Trust.tsx";
 import { TunnelHints } from "../shared/TunnelHints.tsx";
@@ -55,10 +56,26 @@ function One({ vm }: { vm: MyVm }) {
   );
 }
 
-function All({ id, name, locked, https, vms }: Me) {
+function MyPc({ pc }: { pc: Me["pcs"][number] }) {
+  return (
+    <Card title={pc.name} actions={<Badge {...pcState(pc)} />}>
+      <p>
+        {pc.ports.includes(REMOTE_DESKTOP) ? "In Remote Desktop, connect to" : "Connect to"}{" "}
+        <Copy text={`${pc.name}.ppn`} what="the name" />
+      </p>
+      <p class="hint">
+        Address: {pc.ipv4}. Ports: {portsText(pc.ports)}.
+      </p>
+      {pc.teams.length > 0 && <p class="hint">You have access {throughTeams(pc.teams.map((team) => team.name))}.</p>}
+      {!pc.online && <Note>This PC may be switched off or asleep. If it is running, contact the owner.</Note>}
+    </Card>
+  );
+}
+
+function All({ id, name, locked, https, vms, pcs }: Me) {
   return (
     <Page title={TITLE} lead={name}>
-      {vms.length === 0 && (
+      {vms.length + pcs.length === 0 && (
         <Card>
           <Empty icon="folder" title="Nothing here yet">
             Ask the owner to give you access to folders or apps.
@@ -82,6 +99,9 @@ function All({ id, name, locked, https, vms }: Me) {
             </div>
           )}
         </Card>
+      ))}
+      {pcs.map((pc) => (
+        <MyPc key={pc.id} pc={pc} />
       ))}
       {locked && <Note>Console and power controls become available once the owner unlocks this device.</Note>}
       <TunnelHints />

@@ -7,6 +7,7 @@ import { usePool } from "../../store/live.ts";
 import { useMay, useSession } from "../../store/session.ts";
 import type { RowEntries } from "../../table/RowActions.tsx";
 import { Button, Card, Choices, Dialog, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui/index.ts";
+import { OfficePcs } from "../people/OfficePcs.tsx";
 import { usePeople } from "../people/usePeople.ts";
 import { machineOptions, useForm } from "../shared/hooks.ts";
 import { checkedName, freeName, nameLike } from "../shared/names.ts";
@@ -335,6 +336,7 @@ export function Devices({ person }: { person?: Person }) {
         )}
       </Card>
       {!person && vpn.data && <Vpn state={vpn.data} onChange={vpn.reload} />}
+      {!person && <OfficePcs />}
     </div>
   );
 }

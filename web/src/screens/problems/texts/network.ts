@@ -48,6 +48,16 @@ export const NETWORK: Texts = {
       { when: { is: ["reason", "name-taken"] }, says: "Rename the VM or machine called “pool”, so that {devices} can use HTTPS." },
     ],
   },
+  "pc-unreachable": {
+    title: "The office PC {pc} cannot be reached from home",
+    says: "If the PC has a new address or was replaced, change it under Settings › Devices › Office PCs.",
+    more: "To keep its address from changing, reserve the address in your router.",
+  },
+  "pc-tunnel": {
+    title: "{name} cannot reach the office PC {pc}",
+    says: "Upgrade {node} if it is in your office, or else add this device again through the VPN.",
+    more: "The device connects through {node}, which cannot forward to that PC.",
+  },
   "no-vpn": {
     title: "{name} cannot serve the VPN",
     says: "Phones and laptops cannot connect to the pool through this machine.",

@@ -1,0 +1,1 @@
+ppn_subject(pcs LINK ppn_node_api)
