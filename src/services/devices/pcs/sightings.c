@@ -41,12 +41,18 @@ void pcs_seen_setting(const struct ppn_node_id *machine, char name[static PCS_SE
     ppn_hex(machine->bytes, sizeof(machine->bytes), name + strlen(PCS_SEEN_PREFIX));
 }
 
+/* A machine that was downgraded cannot withdraw its setting. Office PCs first ship in the same release
+ * as known routers, so they share that feature's bit. */
 static const json_t *seen_by(const struct node_flows *flows, const struct ppn_node_id *machine)
 {
     char name[PCS_SEEN_SETTING];
+    struct ppn_profile profile;
     pcs_seen_setting(machine, name);
-    return node_shared_trusted(flows->pool, machine) ? node_shared_get(flows->shared, name)
-                                                     : nullptr;
+    const json_t *seen = node_shared_get(flows->shared, name);
+    bool counts = seen != nullptr && node_shared_trusted(flows->pool, machine) &&
+                  node_profile_by_id(flows->pool, machine, &profile) &&
+                  (profile.features & PPN_FEATURE_ROUTERS) != 0;
+    return counts ? seen : nullptr;
 }
 
 enum pc_sighting pc_sighting_by(const struct node_flows *flows, const struct ppn_node_id *machine,
