@@ -53,6 +53,7 @@ Test(filter, what_members_reach)
         "    iifname \"ppnvm*\" oifname \"ppn0\" accept\n"
         "    ct status dnat ct direction original iifname != \"ppn0\" accept\n"
         "    ct status dnat ct direction reply oifname != \"ppn0\" accept\n"
+        "    meta mark 0x70706e02 accept\n"
         "    iifname \"ppn0\" oifname != \"ppn0\" drop\n"
         "    oifname \"ppn0\" iifname != \"ppn0\" drop\n  }\n"
         CLAMP("prerouting", "iifname", "saddr") CLAMP("postrouting", "oifname", "daddr") "}\n");
