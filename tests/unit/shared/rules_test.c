@@ -53,8 +53,8 @@ static struct shared_version without_history(const char *value, struct shared_do
     return (struct shared_version){parse(value), shared_history_read(NULL, &dot)};
 }
 
-#define PERSON "{'name':'anna','vms':['a','b'],'operate':['a'],'teams':['s']}"
-#define TEAM   "{'name':'sales','vms':['a','b'],'operate':['a']}"
+#define PERSON "{'name':'anna','vms':['a','b'],'operate':['a'],'teams':['s'],'pcs':[]}"
+#define TEAM   "{'name':'sales','vms':['a','b'],'operate':['a'],'pcs':[]}"
 #define PC     "{'name':'desk','address':'10.0.0.2','mac':'a','ports':[22,3389]}"
 #define SCHEDULE                                                                                   \
     "{'version':1,'place':'nas','other_place':'','since_unix_ms':1,'second_place':'',"             \

@@ -49,12 +49,12 @@ export const NETWORK: Texts = {
     ],
   },
   "pc-unreachable": {
-    title: "The office PC {pc} cannot be reached from home",
+    title: "The office PC[ {pc}] cannot be reached from home",
     says: "If the PC has a new address or was replaced, change it under Settings › Devices › Office PCs.",
     more: "To keep its address from changing, reserve the address in your router.",
   },
   "pc-tunnel": {
-    title: "{name} cannot reach the office PC {pc}",
+    title: "{name} cannot reach the office PC[ {pc}]",
     says: "Upgrade {node} if it is in your office, or else add this device again through the VPN.",
     more: "The device connects through {node}, which cannot forward to that PC.",
   },
