@@ -55,8 +55,8 @@ Test(filter, what_members_reach)
         "    ct status dnat ct direction reply oifname != \"ppn0\" accept\n"
         "    meta mark 0x70706e02 accept\n"
         "    iifname \"ppn0\" oifname != \"ppn0\" drop\n"
-        "    oifname \"ppn0\" iifname != \"ppn0\" drop\n  }\n"
-        CLAMP("prerouting", "iifname", "saddr") CLAMP("postrouting", "oifname", "daddr") "}\n");
+        "    oifname \"ppn0\" iifname != \"ppn0\" drop\n  }\n" CLAMP(
+            "prerouting", "iifname", "saddr") CLAMP("postrouting", "oifname", "daddr") "}\n");
     rules.open_count = rules.operator_count = 0;
     cr_assert_eq(node_filter_text(&rules, text, sizeof(text)), strlen(text));
     cr_expect_null(strstr(text, "elements"), "nft takes no empty list");

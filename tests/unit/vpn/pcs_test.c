@@ -28,7 +28,7 @@ Test(pcs, a_stored_pc_is_read_back_with_sorted_ports)
     cr_assert_not(pc_read("desk", value, &pc));
 }
 
-Test(pcs, a_bad_field_makes_the_whole_pc_invalid)
+Test(pcs, a_bad_field_makes_the_pc_invalid)
 {
     static const char *const patches[] = {"{\"name\":\"pool\"}",
                                           "{\"name\":\"a b\"}",

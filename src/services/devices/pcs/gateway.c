@@ -16,11 +16,11 @@
 #include "services/devices/pcs/sightings.h"
 
 enum {
-    /* After a change, the PCs get this many quick looks to answer before any is reported as gone. */
-    QUICK_LOOKS = 6,
-    QUICK_LOOK_MS = 250,
-    LOOK_S = 5,      /* on a machine where tunnels end */
-    IDLE_LOOK_S = 30 /* elsewhere, because each look for a PC that is off is a broadcast */
+    /* After a change, the PCs get this many quick polls to answer before any is reported as gone. */
+    QUICK_POLLS = 6,
+    QUICK_POLL_MS = 250,
+    POLL_S = 5,      /* on a machine where tunnels end */
+    IDLE_POLL_S = 30 /* elsewhere, because each poll for a PC that is off is a broadcast */
 };
 
 static_assert((int)PCS_RULES_TEXT <= (int)OS_NFT_TEXT_MAX);
@@ -37,16 +37,16 @@ struct pcs_gateway {
     struct pcs_rules rules;
     enum pc_sighting sightings[PCS_MAX]; /* by the index in rules.pcs */
     uint32_t carrier_changes;            /* of rules.lan */
-    uint32_t quick_looks;
-    struct os_timer look;
+    uint32_t quick_polls;
+    struct os_timer poll;
     struct os_net_watch *watch;
     struct os_nft_table *table;
 };
 
 static void hurry(struct pcs_gateway *gateway)
 {
-    gateway->quick_looks = QUICK_LOOKS;
-    os_timer_after(&gateway->look, ppn_ms(0));
+    gateway->quick_polls = QUICK_POLLS;
+    os_timer_after(&gateway->poll, ppn_ms(0));
 }
 
 /* ---- telling the other machines ---- */
@@ -61,7 +61,7 @@ static void on_stored(void *context, const struct ppn_failure *failure)
     gateway->unstored = failure != nullptr;
 }
 
-/* The next look repeats a write that has failed. */
+/* The next poll repeats a write that has failed. */
 static void publish(struct pcs_gateway *gateway)
 {
     const struct node_flows *flows = gateway->flows;
@@ -108,7 +108,7 @@ static size_t write_table(void *context, char *text, size_t capacity)
     return pcs_rules_text(rules, text);
 }
 
-/* The next look reports a failure. */
+/* The next poll reports a failure. */
 static void on_table(void *)
 {
 }
@@ -130,8 +130,8 @@ static void keep_table(struct pcs_gateway *gateway)
 
 /* ---- looking for the PCs ---- */
 
-static enum pc_sighting look_for(const struct pcs_lan *lan, const struct pc *pc,
-                                 enum pc_sighting before)
+static enum pc_sighting find_pc(const struct pcs_lan *lan, const struct pc *pc,
+                                enum pc_sighting before)
 {
     uint8_t mac[PPN_MAC_SIZE];
     if (!pcs_lan_has(lan, pc->address))
@@ -141,7 +141,7 @@ static enum pc_sighting look_for(const struct pcs_lan *lan, const struct pc *pc,
     return pc_sighting_after(before, pc, pcs_lan_ask(lan, pc->address, mac) ? mac : nullptr);
 }
 
-static void look(void *context)
+static void poll_pcs(void *context)
 {
     struct pcs_gateway *gateway = context;
     struct pcs_rules *rules = &gateway->rules;
@@ -153,27 +153,27 @@ static void look(void *context)
         memset(gateway->sightings, 0, sizeof(gateway->sightings));
         memcpy(rules->lan, lan.interface, sizeof(rules->lan));
         gateway->carrier_changes = lan.carrier_changes;
-        gateway->quick_looks = QUICK_LOOKS;
+        gateway->quick_polls = QUICK_POLLS;
     }
     for (uint32_t i = 0; i < rules->pcs.count; i++)
-        gateway->sightings[i] = look_for(&lan, &rules->pcs.at[i], gateway->sightings[i]);
+        gateway->sightings[i] = find_pc(&lan, &rules->pcs.at[i], gateway->sightings[i]);
     keep_table(gateway);
 
-    if (gateway->quick_looks > 0) {
-        gateway->quick_looks--;
-        os_timer_after(&gateway->look, ppn_ms(QUICK_LOOK_MS));
+    if (gateway->quick_polls > 0) {
+        gateway->quick_polls--;
+        os_timer_after(&gateway->poll, ppn_ms(QUICK_POLL_MS));
         return;
     }
     publish(gateway);
     if (rules->pcs.count > 0)
-        os_timer_poll(&gateway->look, ppn_seconds(gateway->carries ? LOOK_S : IDLE_LOOK_S));
+        os_timer_poll(&gateway->poll, ppn_seconds(gateway->carries ? POLL_S : IDLE_POLL_S));
 }
 
 static void on_network(void *context)
 {
     struct pcs_gateway *gateway = context;
-    if (gateway->rules.pcs.count > 0 && gateway->quick_looks == 0)
-        os_timer_after(&gateway->look, ppn_ms(0));
+    if (gateway->rules.pcs.count > 0 && gateway->quick_polls == 0)
+        os_timer_after(&gateway->poll, ppn_ms(0));
 }
 
 /* ---- the settings ---- */
@@ -266,7 +266,7 @@ void pcs_gateway_update(struct pcs_gateway *gateway)
     if (!gateway->needed)
         return;
 
-    /* Without the watch, the next look notices a new link. */
+    /* Without the watch, the next poll notices a new link. */
     if (gateway->table == nullptr && gateway->watch == nullptr &&
         os_net_watch_open(pool->loop, on_network, gateway, &gateway->watch, &failure) != PPN_OK)
         ppn_log(PPN_LOG_WARN, "pcs", "text=\"%s\"", failure.text);
@@ -286,7 +286,7 @@ struct pcs_gateway *pcs_gateway_open(const struct node_flows *flows, pcs_granted
     gateway->flows = flows;
     gateway->granted = granted;
     gateway->rules.mesh = flows->pool->options.interface;
-    os_timer_init(&gateway->look, flows->pool->loop, look, gateway);
+    os_timer_init(&gateway->poll, flows->pool->loop, poll_pcs, gateway);
     return gateway;
 }
 
@@ -296,7 +296,7 @@ void pcs_gateway_close(struct pcs_gateway *gateway)
         return;
 
     node_shared_forget(gateway->flows->shared, gateway);
-    os_timer_stop(&gateway->look);
+    os_timer_stop(&gateway->poll);
     os_net_watch_close(gateway->watch);
     os_nft_table_close(gateway->table);
     free(gateway);
