@@ -54,7 +54,7 @@ static struct shared_version without_history(const char *value, struct shared_do
 }
 
 #define PERSON "{'name':'anna','vms':['a','b'],'operate':['a'],'teams':['s'],'pcs':[]}"
-#define TEAM   "{'name':'sales','vms':['a','b'],'operate':['a'],'pcs':[]}"
+#define TEAM   "{'name':'sales','vms':['a','b'],'operate':['a'],'pcs':['p','q']}"
 #define PC     "{'name':'desk','address':'10.0.0.2','mac':'a','ports':[22,3389]}"
 #define SCHEDULE                                                                                   \
     "{'version':1,'place':'nas','other_place':'','since_unix_ms':1,'second_place':'',"             \
@@ -80,7 +80,7 @@ static const struct example {
     {"person/1", PERSON, NULL, NULL, NULL, NULL},
     {"person/1", PERSON, "{'teams':[]}", "{'teams':['s','t']}", "{'teams':['t']}", NULL},
     {"team/1", TEAM, "{'vms':['a']}", "{'name':'S'}", "{'name':'S','vms':['a']}", NULL},
-    {"team/1", TEAM, "{'pcs':['p']}", "{'pcs':['q']}", "{'pcs':['p','q']}", NULL},
+    {"team/1", TEAM, "{'pcs':['p']}", "{'pcs':['q']}", "{'pcs':[]}", NULL},
     {"pc/1", PC, "{'ports':[3389]}", "{'ports':[22,445,3389]}", "{'ports':[3389]}", "['ports']"},
     {"pc/1", PC, "{'mac':'b'}", "{'address':'10.0.0.3'}", "{'address':'10.0.0.3'}", "['address']"},
     {"pc/1", PC, NULL, "{'name':'A'}", NULL, "[]"},
