@@ -3383,6 +3383,7 @@ paths:
               type: object
               properties:
                 domain: { type: string, description: "A domain to publish instead of a port. For this name, the node forwards ports 443 and 80 to the same ports on the VM" }
+                internal: { type: boolean, description: "With `true`, only the office and permitted devices can open the domain. The node then forwards only ACME challenges, to port 402 of the VM, and port 443 is published in the office. `false` makes the domain public. By default, it is internal if the VM's domains are, and otherwise public" }
                 port: { type: integer, minimum: 1, maximum: 65535, description: The port that clients connect to }
                 vm_port: { type: integer, minimum: 1, maximum: 65535, description: The port that the VM listens on. Defaults to `port` }
                 protocol: { type: string, enum: [tcp, udp], default: tcp }
@@ -3423,7 +3424,8 @@ paths:
             schema:
               type: object
               properties:
-                domain: { type: string, description: "This and the next four fields are the same as for publishing" }
+                domain: { type: string, description: "This and the next five fields are the same as for publishing" }
+                internal: { type: boolean }
                 port: { type: integer, minimum: 1, maximum: 65535 }
                 vm_port: { type: integer, minimum: 1, maximum: 65535 }
                 protocol: { type: string, enum: [tcp, udp], default: tcp }
@@ -5146,7 +5148,7 @@ components:
         retired: { type: boolean, description: "The VM is not started, because it was removed or its backups ended long ago" }
         task: { type: string, description: "The ID of the task that restored a VM, and of the new VM" }
         node_id: { type: string, description: The node that runs that task }
-        old_ports: { type: string, description: The ports that the original VM had published }
+        old_ports: { type: string, description: The ports that the original VM had published. An internal domain is written as NAME/internal }
         warnings: { type: array, items: { type: object, required: [code, text], properties: { code: { type: string }, text: { type: string } } }, description: "The warnings of the task that restored a VM, such as `outbound-dropped`. They are also part of `text`" }
     PersonChange:
       type: object
@@ -5225,6 +5227,20 @@ components:
         problem: { type: string, description: "Why the port is not responding, or empty if it is working" }
         problem_advice: { $ref: '#/components/schemas/Advice' }
         signer_id: { type: string, description: "The ID of the node on which the port was published, which may no longer be a member" }
+        internal: { type: boolean, description: "The entry is an internal domain. Its `node`, `addresses` and ports are those for ACME challenges" }
+        setup:
+          type: object
+          description: Only for an internal domain. It has the DNS records that the domain needs, and what this machine found when it last looked them up. Listing the ports starts a new lookup
+          required: [office_address, caa, awaits_account, public_dns, office_dns, caa_dns, renewal_problem]
+          properties:
+            office_address: { type: string, description: "The address that the name needs in the office's DNS, or empty if the VM has none there" }
+            caa: { type: string, description: "The value of the CAA record, or empty if the VM has reported no ACME account" }
+            awaits_account: { type: boolean, description: The app is expected to report its account soon }
+            public_dns: { $ref: '#/components/schemas/RecordState' }
+            office_dns: { $ref: '#/components/schemas/RecordState' }
+            caa_dns: { $ref: '#/components/schemas/RecordState' }
+            renewal_problem: { type: string, description: "Why the VM cannot get a new certificate, or empty" }
+    RecordState: { type: string, enum: [unchecked, ok, wrong] }
     Done:
       type: object
       properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } }

@@ -15,6 +15,18 @@ static json_t *address_json(const uint8_t address[static 16])
     return json_string(text);
 }
 
+static json_t *setup_json(const struct api_internal_view *view)
+{
+    static const char *const states[] = {"unchecked", "ok", "wrong"};
+    return json_pack("{s:o, s:s, s:b, s:s, s:s, s:s, s:s}", "office_address",
+                     ppn_address_is_zero(view->office_address) ? json_string("")
+                                                               : address_json(view->office_address),
+                     "caa", view->caa, "awaits_account", view->awaits_account, "public_dns",
+                     states[view->public_dns], "office_dns", states[view->office_dns], "caa_dns",
+                     states[view->caa_dns], "renewal_problem",
+                     view->renewal_problem != NULL ? view->renewal_problem : "");
+}
+
 json_t *api_json_port(const struct api_port_view *port)
 {
     char id[PPN_UUID_TEXT], signer[2 * PPN_ID_SIZE + 1];
@@ -26,11 +38,12 @@ json_t *api_json_port(const struct api_port_view *port)
     json_t *advice = port->problem_advice.next.action != PPN_ACTION_NONE
                          ? ppn_advice_add(json_object(), &port->problem_advice)
                          : NULL;
-    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s, s:s, s:o*}", "vm",
+    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s, s:s, s:o*, s:b, s:o*}", "vm",
                      port->vm != NULL ? port->vm : "", "vm_id", id, "domain",
                      port->domain != NULL ? port->domain : "", "port", (int)port->port, "vm_port",
                      (int)port->vm_port, "protocol", port->udp ? "udp" : "tcp", "node",
                      port->node != NULL ? port->node : "", "lan_only", port->lan_only, "addresses",
                      addresses, "problem", port->problem != NULL ? port->problem : "", "signer_id",
-                     signer, "problem_advice", advice);
+                     signer, "problem_advice", advice, "internal", port->is_internal, "setup",
+                     port->is_internal ? setup_json(&port->internal) : NULL);
 }

@@ -60,6 +60,17 @@ struct api_vm_view {
     char cpu_limited_by[PPN_NAME_MAX + 1]; /* the machine that keeps the pool at the VM's type */
 };
 
+enum api_record_state { API_RECORD_UNCHECKED, API_RECORD_OK, API_RECORD_WRONG };
+
+/* What an internal domain has in addition to a port. */
+struct api_internal_view {
+    uint8_t office_address[16]; /* zero: it is not published in the office */
+    char caa[PPN_ACME_ACCOUNT_MAX + 64]; /* the value of its CAA record; "" without an account */
+    bool awaits_account;                 /* the app is about to report its account */
+    enum api_record_state public_dns, office_dns, caa_dns;
+    const char *renewal_problem; /* why it cannot get a certificate, or NULL */
+};
+
 /* A published port. */
 struct api_port_view {
     const char *vm; /* "": this machine may not handle it */
@@ -75,6 +86,8 @@ struct api_port_view {
     const char *problem;                      /* why it does not answer, or NULL */
     const char *withheld_by; /* the node that would answer behind a known router, or NULL */
     struct ppn_advice problem_advice;
+    bool is_internal;
+    struct api_internal_view internal;
 };
 
 enum api_mesh_mode { API_MESH_STARTING, API_MESH_KERNEL, API_MESH_USERSPACE, API_MESH_PLAIN };

@@ -140,6 +140,7 @@ static void on_own_list(void *context)
     people_reach_changed(node->flows.people);
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
+    node_names_touch(node->flows.names);
     node_tell_self(&node->pool);
 }
 
@@ -206,6 +207,8 @@ static void on_published(void *context)
     const struct node *node = context;
     node_publish_changed(node->flows.publish);
     node_groups_changed(node->flows.groups); /* no outbound rule opens a published address */
+    node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
 }
 
 /* haproxy takes the port of the relay's bridge, or releases it. */

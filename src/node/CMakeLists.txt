@@ -30,7 +30,7 @@ ppn_library(node_spawn SOURCES ${sources}
     LINK ppn_node_vms ppn_placement ppn_fleet)
 file(GLOB sources CONFIGURE_DEPENDS reach/*.c)
 ppn_library(node_reach SOURCES ${sources}
-    LINK ppn_node_vms ppn_placement)
+    LINK ppn_node_vms ppn_placement resolv)
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(node_api SOURCES ${sources}
     LINK ppn_node_membership ppn_node_spawn ppn_node_reach ppn_api)

@@ -13,8 +13,9 @@ acme_make_certificate() { # HOST...
 
 # Clients look for the directory at /directory, as at Let's Encrypt. Pebble has it at /dir, so HAProxy rewrites that path.
 acme_write_configs() { # PORT
-    jq -n --arg file "$work/authority.pem" '{pebble: {listenAddress: "127.0.0.1:14000", managementListenAddress: "127.0.0.1:15000",
-        certificate: $file, privateKey: ($file + ".key"), httpPort: 80, tlsPort: 443}}' >"$work/pebble.json"
+    jq -n --arg file "$work/authority.pem" --argjson lifetime "${acme_lifetime:-0}" '{pebble: {listenAddress: "127.0.0.1:14000", managementListenAddress: "127.0.0.1:15000",
+        certificate: $file, privateKey: ($file + ".key"), httpPort: 80, tlsPort: 443, certificateValidityPeriod: $lifetime}}' \
+        >"$work/pebble.json"
     cat >"$work/authority.cfg" <<END
 listen authority
     mode http
@@ -31,7 +32,7 @@ END
 acme_fetch() { "${@:2}" curl -fsSk --noproxy '*' -m 10 "https://127.0.0.1:$1"; } # PORT/PATH COMMAND...
 
 # Returns once the authority answers at https://HOST:PORT/directory. The file $acme_root then holds the certificate of
-# that HTTPS server, and the root of the certificates that it issues.
+# that HTTPS server, and the root of the certificates that it issues. They last $acme_lifetime seconds, if that is set.
 acme_start() { # 'HOST...' PORT COMMAND...: the command runs its arguments on the authority's machine
     local hosts
     read -ra hosts <<<"$1"

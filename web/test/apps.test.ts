@@ -61,6 +61,17 @@ test("the form asks for no secret, and leaves empty settings to the recipe", () 
   );
 });
 
+test("who can open a domain is sent only with a domain, and only if it was chosen", () => {
+  const sent = (domain: string, audience: string) =>
+    Object.keys(upCommand(named(RECIPES, "website"), { ...DEFAULT_APP_FORM, name: "shop", domain, audience })[1]).filter((key) =>
+      ["internal", "public"].includes(key),
+    );
+  assert.deepEqual(
+    [sent("a.test", "internal"), sent("a.test", "public"), sent("a.test", ""), sent(" ", "internal")],
+    [["internal"], ["public"], [], []],
+  );
+});
+
 test("a Compose file is sent as it is, or refused with the cause", () => {
   const send = (compose: string) => upCommand(named(RECIPES, "compose"), { ...DEFAULT_APP_FORM, name: "wiki", compose });
   const text = "services: # Büro\r\n";

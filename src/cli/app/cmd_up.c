@@ -32,7 +32,7 @@ struct up {
     struct up_source source;
     json_t *values; /* the settings that the user gave */
     const char *domain, *env_path;
-    bool list, yes;
+    bool list, yes, internal, is_public;
     bool named; /* the user gave the VM's name */
     json_t *vm; /* NULL while the VM does not exist */
     struct up_files files;
@@ -59,6 +59,9 @@ static int check_options(struct up *up)
         return cli_usage(up->cli, "--iso, --windows and --no-network cannot be used for an app");
     if (up->domain != NULL && recipe->web == 0 && strcmp(recipe->address, "https") != 0)
         return cli_usage(up->cli, "--domain: this app has no web port");
+    int code = cli_publish_check_scope(up->cli, up->domain, up->internal, up->is_public);
+    if (code != CLI_OK)
+        return code;
     json_object_foreach(up->values, name, value)
     {
         size_t at = 0;
@@ -219,6 +222,38 @@ static int find_vm_and_files(struct up *up)
     return code == CLI_OK ? up_tar_prepare(&up->files, &up->source, up->values, up->domain) : code;
 }
 
+/* The public machine reaches PPN_PORT_ACME, so the app may use that port only for the challenges of
+ * its own web server. */
+static int check_challenge_port(const struct up *up)
+{
+    const struct app_recipe *recipe = &up->source.recipe;
+    bool has_server = recipe->web == 0 || recipe->web == PPN_PORT_HTTPS;
+    bool uses_port = recipe->web == PPN_PORT_ACME;
+    for (size_t i = 0; i < recipe->port_count; i++)
+        uses_port |= recipe->ports[i].vm_port == PPN_PORT_ACME && !recipe->ports[i].udp;
+
+    if (uses_port && !has_server)
+        return cli_usage(up->cli, "an internal domain needs port %d; give the app another port",
+                         PPN_PORT_ACME);
+    if (has_server && !uses_port && up->domain != NULL)
+        return cli_usage(up->cli,
+                         "this app serves HTTPS itself, so PPN cannot get the certificate for an "
+                         "internal domain. Remove its HTTPS port and give it a plain web port, or "
+                         "let it answer ACME challenges on port %d",
+                         PPN_PORT_ACME);
+    return CLI_OK;
+}
+
+static int add_domain(struct up *up)
+{
+    bool internal = up->internal || (!up->is_public && up->vm != NULL &&
+                                     up_vm_is_internal(up->cli, up->vm, up->files.was_internal));
+    if (up->domain != NULL)
+        (void)json_array_append_new(up->ports,
+                                    cli_publish_domain(up->domain, internal, up->is_public));
+    return internal ? check_challenge_port(up) : CLI_OK;
+}
+
 static int find_changes(struct up *up)
 {
     const struct app_recipe *recipe = &up->source.recipe;
@@ -241,10 +276,10 @@ static int find_changes(struct up *up)
         up->files.free_bytes = (uint64_t)disk;
     if (code == CLI_OK)
         code = up_files_check_space(&up->files);
+    if (code == CLI_OK)
+        code = add_domain(up);
     if (code != CLI_OK)
         return code;
-    if (up->domain != NULL)
-        (void)json_array_append_new(up->ports, json_pack("{s:s}", "domain", up->domain));
     (void)json_array_extend(up->ports, up->ask.ports);
     (void)json_array_clear(up->ask.ports);
     up_vm_ports(up->cli, recipe, up->vm != NULL ? up->vm : up->ask.body, up->ports, up->changes);
@@ -457,6 +492,9 @@ static const struct cli_option options[] = {
      .object = &up.values},
     {"--domain DOMAIN", "publish a web app under this domain name; see ppn publish",
      .take = take_domain, .text = &up.domain},
+    {"--internal", "let only the office and permitted devices open the domain",
+     .flag = &up.internal},
+    {"--public", "make an internal domain public", .flag = &up.is_public},
     {"--env-file FILE", "use FILE instead of the .env file next to the Compose file",
      .text = &up.env_path},
     {"--dry-run", "show what would change without changing anything", .flag = &up.ask.dry_run},

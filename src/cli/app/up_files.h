@@ -25,6 +25,7 @@ struct up_files {
     size_t count, capacity;
     bool *wanted; /* one flag for each line of the manifest; initially all true */
     size_t lines;
+    bool was_internal;   /* the guest says that its last domain was internal */
     uint64_t free_bytes; /* free space on the guest's disk, or UINT64_MAX if unknown */
     json_t *summary;     /* for each path that the user's file names: path, files, bytes, data */
     json_t *removed;     /* the paths of the files that would be removed from the guest */

@@ -104,8 +104,8 @@ struct plan {
     json_t *changes;
 };
 
-/* After its changes the guest writes "=free KIB", "=need FIRST LAST" for lines of the manifest, and
- * "=gone PATH". */
+/* After its changes the guest writes "=free KIB", "=need FIRST LAST" for lines of the manifest,
+ * "=gone PATH", and "=internal" if its last domain was internal. */
 static void collect_plan(void *context, char *line)
 {
     struct plan *plan = context;
@@ -115,6 +115,8 @@ static void collect_plan(void *context, char *line)
         size_t first = strtoul(strchr(line, ' '), &line, 10), last = strtoul(line, NULL, 10);
         if (first <= last && last <= plan->files->lines)
             memset(plan->files->wanted + first, true, last - first + 1);
+    } else if (strcmp(line, "=internal") == 0) {
+        plan->files->was_internal = true;
     } else if (input_begins(input_string(line), "=gone ")) {
         collect(plan->files->removed, strchr(line, ' ') + 1);
     } else {

@@ -119,6 +119,8 @@ json_t *up_vm_fields(const struct app_recipe *recipe, const json_t *options, con
 static bool is_same(const json_t *a, const json_t *b)
 {
     return ppn_json_is(a, "domain", cli_text(b, "domain")) &&
+           (json_object_get(b, "internal") == NULL ||
+            cli_flag(a, "internal") == cli_flag(b, "internal")) &&
            (cli_text(a, "domain")[0] != '\0' ||
             (cli_number(a, "port", 0) == cli_number(b, "port", 0) &&
              cli_number(a, "vm_port", 0) == cli_number(b, "vm_port", 0) &&
@@ -133,6 +135,28 @@ static bool is_published(const json_t *published, const json_t *vm, const json_t
             return true;
     }
     return false;
+}
+
+static const char *scope_of(const json_t *request)
+{
+    if (json_object_get(request, "internal") == NULL)
+        return "";
+    return cli_flag(request, "internal") ? "internal " : "public ";
+}
+
+bool up_vm_is_internal(struct cli *cli, const json_t *vm, bool guest_says_so)
+{
+    json_auto_t *published = cli_fetch_list(cli, "/v1/ports");
+    bool has_domain = false;
+    for (size_t i = 0; vm != NULL && i < json_array_size(published); i++) {
+        const json_t *one = json_array_get(published, i);
+        if (!ppn_json_is(one, "vm_id", cli_text(vm, "id")))
+            continue;
+        if (cli_flag(one, "internal"))
+            return true;
+        has_domain |= cli_text(one, "domain")[0] != '\0';
+    }
+    return guest_says_so && !has_domain;
 }
 
 void up_vm_ports(struct cli *cli, const struct app_recipe *recipe, const json_t *vm, json_t *ports,
@@ -153,7 +177,7 @@ void up_vm_ports(struct cli *cli, const struct app_recipe *recipe, const json_t 
         (void)json_array_append_new(
             changes,
             cli_text(port, "domain")[0] != '\0'
-                ? json_sprintf("publish the domain %s", cli_text(port, "domain"))
+                ? json_sprintf("publish the %sdomain %s", scope_of(port), cli_text(port, "domain"))
                 : json_sprintf("publish port %lld/%s", (long long)cli_number(port, "port", 0),
                                cli_text(port, "protocol")));
         i++;

@@ -31,3 +31,7 @@ void up_vm_switch_https_on(struct cli *cli);
 /* Finds the address at which the app can be reached now. */
 void up_vm_address(struct cli *cli, const struct app_recipe *recipe, const json_t *vm,
                    struct ppn_app *app);
+
+/* Whether the VM's domains are internal. If it has none, as after a restore, the guest's record of
+ * its last one decides. `vm` is NULL for a new VM. */
+bool up_vm_is_internal(struct cli *cli, const json_t *vm, bool guest_says_so);

@@ -125,6 +125,13 @@ static bool check_conflicts(struct checker *c, const struct apply_vm *vm, const 
             if (rival == item || !apply_ports_collide(port_of(item), port_of(rival), other == vm))
                 continue;
 
+            if (other == vm &&
+                cli_flag(port_of(item), "internal") != cli_flag(port_of(rival), "internal"))
+                return apply_error(c->file, (uint32_t)cli_number(item, "line", 0),
+                                   "this conflicts with line %d, because a VM with an internal "
+                                   "domain cannot have a public web server",
+                                   (int)cli_number(rival, "line", 0));
+
             bool alike = (json_object_get(port_of(item), "domain") == NULL) ==
                          (json_object_get(port_of(rival), "domain") == NULL);
             return apply_error(c->file, (uint32_t)cli_number(item, "line", 0),

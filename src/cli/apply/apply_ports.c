@@ -44,6 +44,14 @@ static bool same_listener(const json_t *a, const json_t *b)
     return same_port_or_domain(a, b) && same_node(a, b);
 }
 
+/* An internal domain has one publication, so publishing it or making it public replaces all. */
+static bool replaces(const json_t *request, const json_t *old)
+{
+    return same_listener(request, old) ||
+           (same_port_or_domain(request, old) &&
+            (cli_flag(request, "internal") || cli_flag(old, "internal")));
+}
+
 bool apply_port_is_on_lan(const json_t *port)
 {
     return !is_domain(port) && node_of(port)[0] == '\0';
@@ -54,9 +62,13 @@ static struct ppn_publication publication_of(const json_t *port, uint8_t vm, uin
 {
     struct ppn_publication result = {.vm.bytes = {vm},
                                      .port = (uint16_t)cli_number(port, "port", PPN_PORT_HTTPS),
+                                     .vm_port =
+                                         (uint16_t)cli_number(port, "vm_port", PPN_PORT_HTTPS),
                                      .udp = ppn_json_is(port, "protocol", "udp")};
 
     (void)ppn_text_copy(result.domain, sizeof(result.domain), cli_text(port, "domain"));
+    if (cli_flag(port, "internal"))
+        ppn_publication_set_internal(&result);
     if (apply_port_is_on_lan(port))
         result.address[0] = vm;
     else
@@ -103,7 +115,8 @@ static bool satisfies(const json_t *published, const json_t *request)
     if (!same_port_or_domain(published, request))
         return false;
     if (is_domain(request))
-        return same_node(published, request) || node_of(request)[0] == '\0';
+        return cli_flag(published, "internal") == cli_flag(request, "internal") &&
+               (same_node(published, request) || node_of(request)[0] == '\0');
     return same_node(published, request) && same_member(published, request, "vm_port");
 }
 
@@ -116,9 +129,34 @@ static bool any(const json_t *ports, bool (*matches)(const json_t *, const json_
     return false;
 }
 
+/* The pool publishes this port together with an internal domain. */
+static bool is_office_port(const json_t *port)
+{
+    return apply_port_is_on_lan(port) && cli_number(port, "port", 0) == PPN_PORT_HTTPS &&
+           ppn_json_is(port, "protocol", "tcp");
+}
+
 static bool asks_for(const json_t *item, const json_t *published)
 {
-    return satisfies(published, json_object_get(item, "request"));
+    const json_t *request = json_object_get(item, "request");
+    return satisfies(published, request) ||
+           (cli_flag(request, "internal") && is_office_port(published));
+}
+
+/* A domain without "internal" stays internal if the VM's domains are. The request then says so, since
+ * the VM's old domain may be unpublished before it is sent. */
+static void keep_internal(const json_t *wanted, const json_t *published, const char *vm_id)
+{
+    bool internal = false;
+
+    for (size_t i = 0; i < json_array_size(published); i++)
+        internal |= ppn_json_is(json_array_get(published, i), "vm_id", vm_id) &&
+                    cli_flag(json_array_get(published, i), "internal");
+    for (size_t i = 0; internal && i < json_array_size(wanted); i++) {
+        json_t *request = json_object_get(json_array_get(wanted, i), "request");
+        if (is_domain(request) && json_object_get(request, "internal") == NULL)
+            (void)ppn_json_put(request, "internal", json_true());
+    }
 }
 
 void apply_ports_diff(const json_t *wanted, const json_t *published, const char *vm_id,
@@ -126,6 +164,7 @@ void apply_ports_diff(const json_t *wanted, const json_t *published, const char 
 {
     json_auto_t *kept = json_array();
 
+    keep_internal(wanted, published, vm_id);
     for (size_t i = 0; i < json_array_size(published); i++) {
         json_t *port = json_array_get(published, i);
         if (!ppn_json_is(port, "vm_id", vm_id))
@@ -148,7 +187,7 @@ bool apply_ports_replace(const json_t *requests, const json_t *published, const 
 {
     for (size_t i = 0; i < json_array_size(published); i++) {
         const json_t *old = json_array_get(published, i);
-        if (same_port_or_domain(old, port) && !any(requests, same_listener, old))
+        if (same_port_or_domain(old, port) && !any(requests, replaces, old))
             return false;
     }
     return true;
@@ -166,12 +205,20 @@ json_t *apply_ports_of(const json_t *published, const char *vm_id)
     return own;
 }
 
-static json_t *request_for(const json_t *port)
+static bool is_internal_now(const json_t *now, const json_t *port)
+{
+    return cli_flag(now, "internal") && same_port_or_domain(now, port);
+}
+
+/* Restoring the ports never makes a domain public that is internal, or was so before. */
+static json_t *request_for(const json_t *port, const json_t *now)
 {
     const char *node = node_of(port)[0] != '\0' ? node_of(port) : NULL;
 
     if (is_domain(port))
-        return json_pack("{s:s, s:s*}", "domain", cli_text(port, "domain"), "node", node);
+        return json_pack(
+            "{s:s, s:s*, s:O*}", "domain", cli_text(port, "domain"), "node", node, "internal",
+            any(now, is_internal_now, port) ? json_true() : json_object_get(port, "internal"));
     return json_pack("{s:i, s:i, s:s, s:s*}", "port", (int)cli_number(port, "port", 0), "vm_port",
                      (int)cli_number(port, "vm_port", 0), "protocol", cli_text(port, "protocol"),
                      "node", node);
@@ -184,7 +231,8 @@ json_t *apply_ports_wanted(const json_t *published, const json_t *now)
     for (size_t i = 0; i < json_array_size(published); i++) {
         const json_t *port = json_array_get(published, i);
         if (cli_flag(port, "lan_only") || node_of(port)[0] != '\0' || any(now, satisfies, port))
-            (void)json_array_append_new(wanted, json_pack("{s:o}", "request", request_for(port)));
+            (void)json_array_append_new(wanted,
+                                        json_pack("{s:o}", "request", request_for(port, now)));
     }
     return wanted;
 }
@@ -194,7 +242,7 @@ void apply_ports_open(json_t *published, json_t *request, const char *vm_id)
     json_t *port = json_copy(request);
 
     for (size_t i = json_array_size(published); i-- > 0;)
-        if (same_listener(json_array_get(published, i), request))
+        if (replaces(request, json_array_get(published, i)))
             (void)json_array_remove(published, i);
 
     (void)ppn_json_put(port, "vm_id", json_string(vm_id));
@@ -216,7 +264,8 @@ json_t *apply_port_text(const json_t *port)
     const char *node = node_of(port), *on = node[0] != '\0' ? " on " : "";
 
     if (is_domain(port))
-        return json_sprintf("%s%s%s", cli_text(port, "domain"), on, node);
+        return json_sprintf("%s%s%s%s", cli_text(port, "domain"), on, node,
+                            cli_flag(port, "internal") ? " (internal)" : "");
     return json_sprintf("%d:%d%s%s%s", (int)cli_number(port, "port", 0),
                         (int)cli_number(port, "vm_port", 0),
                         ppn_json_is(port, "protocol", "udp") ? "/udp" : "", on, node);
@@ -248,16 +297,20 @@ static void read_member(void *context, const yaml_node_t *key, const yaml_node_t
     const char *text = app_yaml_text(reader->yaml, value, name);
     char node[PPN_NAME_MAX + 1];
 
-    if (strcmp(name, "port") == 0) {
+    if (strcmp(name, "internal") == 0) {
+        (void)ppn_json_put(reader->request, name,
+                           json_boolean(app_yaml_flag(reader->yaml, value, name)));
+    } else if (strcmp(name, "port") == 0) {
         if (!cli_publish_parse(text, reader->request))
             (void)app_yaml_fail(reader->yaml, key, "port: " CLI_PUBLISH_USAGE);
     } else if (strcmp(name, "domain") == 0) {
         if (!read_domain(text, reader->request))
             (void)app_yaml_fail(reader->yaml, key, "expected a domain such as shop.example.com");
     } else if (strcmp(name, "node") != 0 && strcmp(name, "on") != 0) {
-        (void)app_yaml_fail(reader->yaml, key,
-                            "write a port as 8080:80, without spaces, or use the keys port, domain "
-                            "and node");
+        (void)app_yaml_fail(
+            reader->yaml, key,
+            "write a port as 8080:80, without spaces, or use the keys port, domain, "
+            "internal and node");
     } else if (input_known_name(text, node)) {
         (void)ppn_json_put(reader->request, "node", json_string(node));
     } else {
@@ -273,6 +326,8 @@ static json_t *read_port(struct app_yaml *yaml, const yaml_node_t *item)
         app_yaml_each(yaml, item, "ports", read_member, &(struct port_reader){yaml, request});
         if (is_domain(request) == (json_object_get(request, "port") != NULL))
             (void)app_yaml_fail(yaml, item, "this item needs either \"port\" or \"domain\"");
+        if (!is_domain(request) && json_object_get(request, "internal") != NULL)
+            (void)app_yaml_fail(yaml, item, "only a domain can have \"internal\"");
     } else if (!cli_publish_parse(app_yaml_text(yaml, item, "ports"), request)) {
         (void)app_yaml_fail(yaml, item, "ports: " CLI_PUBLISH_USAGE);
     }

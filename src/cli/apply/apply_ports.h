@@ -12,7 +12,8 @@
 json_t *apply_ports_read(struct app_yaml *yaml, const yaml_node_t *list);
 
 /* Appends the requests that the VM still needs to `publish`, and its surplus ports to `unpublish`.
- * `wanted` comes from apply_ports_read, and `published` has the ports of all VMs. */
+ * `wanted` comes from apply_ports_read, and `published` has the ports of all VMs. If the VM has an
+ * internal domain, the domains in `wanted` that do not say otherwise are marked as internal. */
 void apply_ports_diff(const json_t *wanted, const json_t *published, const char *vm_id,
                       json_t *publish, json_t *unpublish);
 

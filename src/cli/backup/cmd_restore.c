@@ -99,14 +99,22 @@ static void publish_again(const struct restore *restore, const json_t *result, b
     char *ports = strdup(cli_text(result, "old_ports")), *rest = ports;
     for (char *port = NULL; rest != NULL && (port = strsep(&rest, " "))[0] != '\0';) {
         bool domain = strchr(port, '/') == NULL;
-        char advice[2 * PPN_DOMAIN_MAX];
+        char advice[2 * PPN_DOMAIN_MAX], internal[PPN_DOMAIN_MAX + 1];
+        bool is_internal = ppn_internal_domain_parse(port, internal);
         json_t *body = json_object();
         (void)snprintf(advice, sizeof(advice), "port:%s:%s", name, port);
+        if (is_internal) {
+            (void)snprintf(advice, sizeof(advice), "domain:%s", internal);
+            (void)json_object_update_new(
+                body, json_pack("{ss sb}", "domain", internal, "internal", true));
+        }
         bool skipped = ppn_json_has(json_object_get(restore->request, "skip"), advice);
-        (void)snprintf(advice, sizeof(advice), "ppn publish %s %s%s", name,
-                       domain ? "--domain " : "", port);
+        (void)snprintf(advice, sizeof(advice), "ppn publish %s %s%s%s", name,
+                       domain || is_internal ? "--domain " : "", is_internal ? internal : port,
+                       is_internal ? " --internal" : "");
         cli_clean(advice);
-        if (!alone || skipped || domain || restore->cli->json || !cli_publish_parse(port, body) ||
+        if (!alone || skipped || domain || restore->cli->json ||
+            !(is_internal || cli_publish_parse(port, body)) ||
             cli_publish(restore->cli, name, json_incref(body), false) != CLI_OK)
             (void)fprintf(stderr, "To publish it like the original: %s\n", advice);
         json_decref(body);

@@ -77,6 +77,8 @@ static void check_domain(struct doctor *doctor, const json_t *port)
     struct ppn_request_id id = {0};
     if (domain[0] == '\0' || cli_text(port, "vm")[0] == '\0' || node[0] == '\0')
         return; /* where no machine answers, the daemon says so */
+    if (cli_flag(port, "internal"))
+        return; /* the daemon checks its records */
     bool has_id = ppn_request_id_parse(cli_text(port, "vm_id"), &id) == PPN_OK;
     struct problem_domain facts = {
         .vm = problem_subject(has_id ? &id : NULL, sizeof(id), cli_text(port, "vm")),

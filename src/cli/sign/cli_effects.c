@@ -87,8 +87,8 @@ static void port_text(const json_t *port, const char *node, char text[static TEX
     const char *vm = cli_text(port, cli_text(port, "vm")[0] != '\0' ? "vm" : "vm_id");
     bool lan = cli_flag(port, "lan_only");
     if (cli_text(port, "domain")[0] != '\0')
-        (void)snprintf(text, TEXT_MAX, "%s --domain %s --on %s", vm, cli_text(port, "domain"),
-                       node);
+        (void)snprintf(text, TEXT_MAX, "%s --domain %s%s --on %s", vm, cli_text(port, "domain"),
+                       cli_flag(port, "internal") ? " --internal" : "", node);
     else
         (void)snprintf(text, TEXT_MAX, "%s %lld:%lld%s%s%s", vm,
                        (long long)cli_number(port, "port", 0),
@@ -101,7 +101,8 @@ static json_t *port_request(const json_t *port)
 {
     const char *node = cli_flag(port, "lan_only") ? NULL : cli_text(port, "node");
     if (cli_text(port, "domain")[0] != '\0')
-        return json_pack("{s:s, s:s*}", "domain", cli_text(port, "domain"), "node", node);
+        return json_pack("{s:s, s:s*, s:o*}", "domain", cli_text(port, "domain"), "node", node,
+                         "internal", cli_flag(port, "internal") ? json_true() : NULL);
     return json_pack("{s:O, s:O, s:s, s:s*}", "port", json_object_get(port, "port"), "vm_port",
                      json_object_get(port, "vm_port"), "protocol", cli_text(port, "protocol"),
                      "node", node);

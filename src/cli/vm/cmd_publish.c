@@ -2,7 +2,9 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "lib/base/json.h"
 #include "lib/base/name.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
@@ -11,7 +13,7 @@
 #include "cli/sign/cli_effects.h"
 #include "cli/vm/cli_publish.h"
 
-enum { TARGET_MAX = 512 };
+enum { TARGET_MAX = 512, ACCOUNT_WAIT_S = 90 };
 
 /* "http://" or "https://" for the usual web ports, else "". */
 static const char *scheme(const json_t *port)
@@ -31,7 +33,8 @@ static void where(const json_t *port, bool all, char *text, size_t capacity)
     size_t index, size = 0;
     text[0] = '\0';
     if (cli_text(port, "domain")[0] != '\0') {
-        (void)snprintf(text, capacity, "https://%s", cli_text(port, "domain"));
+        (void)snprintf(text, capacity, "https://%s%s", cli_text(port, "domain"),
+                       cli_flag(port, "internal") ? " (internal)" : "");
         return;
     }
     json_array_foreach(json_object_get(port, "addresses"), index, address)
@@ -60,19 +63,90 @@ bool cli_publish_parse(const char *text, json_t *body)
     return input_published_port(ppn_slice(text, strlen(text)), &port) && cli_publish_set(&port, body);
 }
 
-/* Prints the steps for the owner of the domain. */
-static void explain_domain(const char *vm, const json_t *port)
+int cli_publish_check_scope(struct cli *cli, const char *domain, bool internal, bool is_public)
+{
+    if (internal && is_public)
+        return cli_usage(cli, "give either --internal or --public");
+    if ((internal || is_public) && domain == NULL)
+        return cli_usage(cli, "--internal and --public need --domain");
+    return CLI_OK;
+}
+
+json_t *cli_publish_domain(const char *domain, bool internal, bool is_public)
+{
+    return json_pack("{s:s, s:o*}", "domain", domain, "internal",
+                     internal || is_public ? json_boolean(internal) : NULL);
+}
+
+static void print_address_records(const json_t *port)
 {
     const char *domain = cli_text(port, "domain");
     const json_t *address;
     size_t index;
-    (void)printf("https://%s leads to %s, through %s\n\nWhere you manage the domain, set:\n",
-                 domain, vm, cli_text(port, "node"));
     json_array_foreach(json_object_get(port, "addresses"), index, address)
     {
         const char *ip = json_string_value(address);
         (void)printf("  %s.  %s  %s\n", domain, strchr(ip, ':') != NULL ? "AAAA" : "A", ip);
     }
+}
+
+/* An app creates its account at the certificate authority once it has learnt of the domain. Returns
+ * the domain's "setup" with that account, or without it if it does not come. */
+static json_t *await_account(struct cli *cli, const json_t *port)
+{
+    struct cli_progress progress = {.cli = cli};
+    json_t *setup = json_incref(json_object_get(port, "setup"));
+    for (int i = 0; i < ACCOUNT_WAIT_S && cli_flag(setup, "awaits_account"); i++) {
+        cli_progress_show(&progress, -1, "Waiting for the app's account at Let's Encrypt");
+        (void)sleep(1);
+        json_auto_t *ports = cli_fetch_list(cli, "/v1/ports");
+        json_t *newer =
+            json_object_get(ppn_json_item(ports, "domain", cli_text(port, "domain")), "setup");
+        if (newer != NULL) {
+            json_decref(setup);
+            setup = json_incref(newer);
+        }
+    }
+    cli_progress_clear(&progress);
+    return setup;
+}
+
+static void explain_internal_domain(struct cli *cli, const char *vm, const json_t *port)
+{
+    const char *domain = cli_text(port, "domain"), *node = cli_text(port, "node");
+    json_auto_t *setup = await_account(cli, port);
+    const char *caa = cli_text(setup, "caa"), *office = cli_text(setup, "office_address");
+    (void)printf("https://%s leads to %s, from the office and permitted devices only\n"
+                 "%s forwards only the challenges for its certificate.\n\n"
+                 "Where you manage the domain, set:\n",
+                 domain, vm, node);
+    print_address_records(port);
+    (void)printf("  %s.  CAA  %s\n", domain,
+                 caa[0] != '\0' ? caa : "0 issue \"letsencrypt.org; accounturi=ACCOUNT\"");
+    (void)printf("The CAA record keeps the provider of %s from getting a certificate.\n", node);
+
+    if (cli_flag(setup, "awaits_account"))
+        (void)printf("The app has no ACCOUNT yet. Check that it can reach the internet, and repeat "
+                     "this command.\n");
+    else if (caa[0] == '\0')
+        (void)printf("ACCOUNT is the URL of the ACME account of the web server in %s, which must "
+                     "answer HTTP challenges on port %d.\n",
+                     vm, PPN_PORT_ACME);
+    (void)printf("\nFor office PCs, add this entry to your router or the office's DNS server:\n"
+                 "  %s  A  %s\n",
+                 domain, office[0] != '\0' ? office : "(the VM's address on the LAN)");
+    if (cli_text(setup, "renewal_problem")[0] != '\0')
+        (void)fprintf(stderr, "It cannot get a certificate yet, because %s\n",
+                      cli_text(setup, "renewal_problem"));
+}
+
+/* Prints the steps for the owner of the domain. */
+static void explain_domain(const char *vm, const json_t *port)
+{
+    const char *domain = cli_text(port, "domain");
+    (void)printf("https://%s leads to %s, through %s\n\nWhere you manage the domain, set:\n",
+                 domain, vm, cli_text(port, "node"));
+    print_address_records(port);
     (void)printf("\nThen the web server in %s can get a certificate. Once it has one, also set "
                  "this record, so that nobody\n"
                  "else can get one, not even the provider of %s:\n"
@@ -88,7 +162,9 @@ void cli_publish_report(struct cli *cli, const char *vm, const json_t *port)
 {
     char at[512];
     where(port, false, at, sizeof(at));
-    if (cli_text(port, "domain")[0] != '\0')
+    if (cli_flag(port, "internal"))
+        explain_internal_domain(cli, vm, port);
+    else if (cli_text(port, "domain")[0] != '\0')
         explain_domain(vm, port);
     else
         (void)printf("%s answers at %s%s\n", vm, at,
@@ -182,17 +258,19 @@ static int list(struct cli *cli)
 }
 
 static const char *on, *domain;
-static bool replaces;
+static bool replaces, internal, is_public;
 
 static int cmd_publish(struct cli *cli)
 {
-    int code = CLI_OK;
+    int code = cli_publish_check_scope(cli, domain, internal, is_public);
+    if (code != CLI_OK)
+        return code;
     if (cli->arg_count == 0 && on == NULL && domain == NULL)
         return list(cli);
     if (!cli_arguments(cli, domain != NULL ? 1 : 2, domain != NULL ? 1 : INT16_MAX))
         return cli->exit;
     if (domain != NULL) {
-        json_t *body = json_pack("{s:s}", "domain", domain);
+        json_t *body = cli_publish_domain(domain, internal, is_public);
         if (on != NULL)
             (void)json_object_set_new(body, "node", json_string(on));
         return cli_finish(cli_publish(cli, cli->args[0], body, replaces));
@@ -217,14 +295,17 @@ static const struct cli_option publish_options[] = {
      .text = &on},
     {"--domain DOMAIN", "publish the VM's web server on the internet under this domain name",
      .text = &domain},
+    {"--internal", "let only the office and permitted devices open the domain", .flag = &internal},
+    {"--public", "make an internal domain public", .flag = &is_public},
     {"--yes", "do not ask if PORT already leads to another port of the VM", .flag = &replaces},
     {0}};
 
 CLI_COMMAND(cli_publish_command, "publish",
-            "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [--on NODE] [--yes]]",
+            "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [OPTION]...]",
             "Makes a VM's port reachable, or lists the published ports", .run = cmd_publish,
             .options = publish_options, .arguments = {0, CLI_MANY, "/v1/vms"},
-            .examples = "ppn publish web 8080:80\nppn publish web --domain shop.example.com\n");
+            .examples = "ppn publish web 8080:80\nppn publish web --domain shop.example.com\n"
+                        "ppn publish vault --domain vault.example.com --internal\n");
 
 static int cmd_unpublish(struct cli *cli)
 {

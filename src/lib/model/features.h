@@ -33,6 +33,8 @@ enum { PPN_FEATURES_MAX = 127 }; /* the bits that a profile carries (pool/wire/f
 
 /* It drops a guest's own VLAN tags. */
 #define PPN_FEATURE_VLAN_TAGS PPN_FEATURE_ROUTERS
+/* It serves internal domains. */
+#define PPN_FEATURE_INTERNAL_DOMAINS PPN_FEATURE_ROUTERS
 /* It reads encrypted backup passwords. */
 #define PPN_FEATURE_BACKUP_SECRETS PPN_FEATURE_ROUTERS
 /* It takes over the backup schedule from another runner. */

@@ -1,8 +1,20 @@
 // SPDX-License-Identifier: ISC
 #include "lib/model/guest_report.h"
 
+#include <string.h>
+
 const char *const ppn_lan_state_words[] = {"unknown", "ok", "disconnected", "no-address",
                                            "unreachable"};
+
+const char *const ppn_https_server_words[] = {"unknown", "app", "runner"};
+
+bool ppn_acme_account_valid(const char *url)
+{
+    size_t size =
+        strspn(url, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:/");
+    return strncmp(url, "https://", strlen("https://")) == 0 && url[size] == '\0' &&
+           size <= PPN_ACME_ACCOUNT_MAX;
+}
 
 unsigned ppn_disk_percent(struct ppn_disk_usage usage)
 {

@@ -47,11 +47,32 @@ struct ppn_lan_status {
     uint8_t address[4];
 };
 
+/* Who serves an app's HTTPS. The values are sent to other nodes, so add new ones at the end. */
+enum ppn_https_server {
+    PPN_HTTPS_UNKNOWN, /* there is no report, or the runner does not know internal domains */
+    PPN_HTTPS_APP,     /* the app itself, or nobody */
+    PPN_HTTPS_RUNNER   /* the runner's web server, which also gets the certificates */
+};
+
+extern const char *const ppn_https_server_words[];
+
+enum { PPN_ACME_ACCOUNT_MAX = 127 };
+
+struct ppn_https_status {
+    enum ppn_https_server server;
+    bool internal; /* its last domain was internal; a restored VM knows this only from its disk */
+    char account[PPN_ACME_ACCOUNT_MAX + 1]; /* a URL at the certificate authority, or "" */
+};
+
+/* The URL goes into a DNS record that users copy, so only a plain one is accepted. */
+bool ppn_acme_account_valid(const char *url);
+
 struct ppn_guest_report {
     struct ppn_disk_usage usage;
     bool grows_live;   /* the guest uses a larger disk without a restart */
     bool ignores_sync; /* the VM is an app whose recipe does not read PPN_SYNC */
     struct ppn_lan_status lan;
+    struct ppn_https_status https;
     enum ppn_outbound_state outbound;
     struct ppn_app_problem problems[PPN_APP_PROBLEMS_MAX];
 };

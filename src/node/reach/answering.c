@@ -47,6 +47,22 @@ bool node_publication_counts(const struct node_pool *pool,
              (signer.rights & PPN_RIGHT_OPERATE) != 0));
 }
 
+bool node_domain_is_reserved(const char *domain)
+{
+    const char *last = strrchr(domain, '.');
+    return last != NULL && strcmp(last, ".ppn") == 0;
+}
+
+bool node_publication_is_named(const struct node_pool *pool,
+                               const struct ppn_publication *publication)
+{
+    struct node_member signer;
+    return ppn_publication_is_internal(publication) &&
+           !node_domain_is_reserved(publication->domain) &&
+           node_member_now(pool, &publication->signer, &signer) &&
+           (signer.rights & PPN_RIGHT_OPERATE) != 0;
+}
+
 bool node_router_closes(const struct node_pool *pool, const struct ppn_node_id *member)
 {
     return ppn_router_closes(node_load_by_id(pool, member).router);

@@ -21,6 +21,13 @@ bool node_publication_counts(const struct node_pool *pool,
                              const struct ppn_publication *publication,
                              const struct ppn_node_id *node);
 
+/* Whether this is an internal domain that the pool's DNS answers for. Such a name hides the real one
+ * from all devices and VMs, so only a member with `operate` can publish it. */
+bool node_publication_is_named(const struct node_pool *pool,
+                               const struct ppn_publication *publication);
+/* Whether the domain ends in .ppn. These names are the pool's own, and cannot be internal domains. */
+bool node_domain_is_reserved(const char *domain);
+
 /* Finds the LAN of a publication with an address, for a VM that has moved to `host`: the profile of
  * a machine there. It is the host's LAN if that has the prefix. Else the address stays where it
  * was. False: no machine of the owner is there, or it is not clear which LAN was meant. */

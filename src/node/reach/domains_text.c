@@ -24,6 +24,9 @@ static const char head[] = "global\n"
                            "backend clients\n"
                            "  stick-table type ipv6 size 10k expire 2h store conn_cur\n";
 
+static const char only_challenges[] =
+    " { method GET } { path_reg ^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$ }";
+
 static void begin(FILE *out, const char *name, const char *mode, int fd)
 {
     (void)fprintf(out,
@@ -42,12 +45,12 @@ static void add_servers(FILE *out, const struct node_domain *domains, uint32_t c
         char https[OS_ENDPOINT_TEXT], http[OS_ENDPOINT_TEXT];
         memcpy(vm.address, domains[i].address, sizeof(vm.address));
         os_endpoint_text(&vm, https);
-        vm.port = PPN_PORT_HTTP;
+        vm.port = domains[i].internal ? PPN_PORT_ACME : PPN_PORT_HTTP;
         os_endpoint_text(&vm, http);
-        (void)fprintf(out,
-                      "backend https-%s\n  mode tcp\n  server vm %s\n"
-                      "backend http-%s\n  mode http\n  server vm %s\n",
-                      domains[i].name, https, domains[i].name, http);
+        if (!domains[i].internal)
+            (void)fprintf(out, "backend https-%s\n  mode tcp\n  server vm %s\n", domains[i].name,
+                          https);
+        (void)fprintf(out, "backend http-%s\n  mode http\n  server vm %s\n", domains[i].name, http);
     }
 }
 
@@ -63,17 +66,19 @@ char *node_domains_text(const struct node_domain *domains, uint32_t count, const
     (void)fputs("  tcp-request inspect-delay 5s\n"
                 "  tcp-request content accept if { req.ssl_hello_type 1 }\n",
                 out);
-    for (uint32_t i = 0; i < count; i++)
-        (void)fprintf(out, "  use_backend https-%s if { req.ssl_sni -i %s }\n", domains[i].name,
-                      domains[i].name);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!domains[i].internal)
+            (void)fprintf(out, "  use_backend https-%s if { req.ssl_sni -i %s }\n", domains[i].name,
+                          domains[i].name);
+    }
     if (bridge != NULL)
         (void)fputs("  default_backend bridge\n", out);
     begin(out, "http", "http", NODE_DOMAINS_HTTP_FD);
     /* With HTTP/2, one connection could carry a hundred streams, each with its own memory. */
     (void)fputs("  option disable-h2-upgrade\n", out);
     for (uint32_t i = 0; i < count; i++)
-        (void)fprintf(out, "  use_backend http-%s if { req.hdr(host),field(1,:) -i %s }\n",
-                      domains[i].name, domains[i].name);
+        (void)fprintf(out, "  use_backend http-%s if { req.hdr(host),field(1,:) -i %s }%s\n",
+                      domains[i].name, domains[i].name, domains[i].internal ? only_challenges : "");
     (void)fputs("  default_backend unknown\n"
                 "backend unknown\n  mode http\n  http-request deny deny_status 404\n",
                 out);

@@ -16,6 +16,7 @@ enum {
 struct node_domain {
     char name[PPN_DOMAIN_MAX + 1];
     uint8_t address[16]; /* of its VM */
+    bool internal;       /* only ACME challenges are forwarded */
 };
 
 /* `bridge`: the socket for TLS connections without a published name; NULL: they are closed. The

@@ -75,8 +75,9 @@ static void note_stays(const struct move *move, const struct ppn_publication *pu
     if (domain[0] != '\0')
         note(move, PUBLISH_AGAIN,
              "%s stays on %s, which must stay on. To change that: {next} %s %s, {other} %s "
-             "--domain %s --on NODE, and point the domain to the address of NODE",
-             domain, source, name, domain, name, domain);
+             "--domain %s%s --on NODE, and point the domain to the address of NODE",
+             domain, source, name, domain, name, domain,
+             ppn_publication_is_internal(publication) ? " --internal" : "");
     else
         note(move, PUBLISH_AGAIN,
              "port %u%s stays on %s, which must stay on; open connections drop once. To change "

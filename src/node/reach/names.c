@@ -10,6 +10,7 @@
 #include "lib/model/endpoint.h"
 #include "lib/base/log.h"
 #include "node/pool/pool.h"
+#include "node/reach/answering.h"
 #include "node/reach/names_text.h"
 #include "node/reach/transit.h"
 #include "node/vms/directory.h"
@@ -118,6 +119,64 @@ static char *with_page(const struct node_pool *pool, char *text, size_t *size)
     return length >= 0 ? longer : NULL;
 }
 
+struct domain_lines {
+    const struct collection *all;
+    const struct node_directory *directory;
+    const struct ppn_publication *publication;
+    bool superseded;
+    FILE *out;
+};
+
+static void look_for_newer(void *context, const struct ppn_publication *other,
+                           const struct ppn_node_id *)
+{
+    struct domain_lines *lines = context;
+    lines->superseded |= strcmp(other->domain, lines->publication->domain) == 0 &&
+                         ppn_publication_older(lines->publication, other) &&
+                         node_publication_is_named(lines->all->pool, other);
+}
+
+static void write_domain(void *context, const struct ppn_publication *publication,
+                         const struct ppn_node_id *)
+{
+    struct domain_lines *lines = context;
+    const struct collection *all = lines->all;
+    if (!node_publication_is_named(all->pool, publication))
+        return;
+
+    lines->publication = publication;
+    lines->superseded = false;
+    node_publication_each(lines->directory, look_for_newer, lines);
+    for (uint32_t i = 0; i < all->count && !lines->superseded; i++) {
+        /* Any machine can list a VM with this id, but only the real one has the signed address. */
+        const struct node_named_vm *vm = &all->vms[i];
+        if (ppn_request_id_equal(&vm->word.vm, &publication->vm) &&
+            memcmp(vm->ipv4, publication->ipv4, sizeof(vm->ipv4)) == 0) {
+            node_names_write_domain(lines->out, publication, !ppn_address_is_zero(vm->ipv6));
+            return;
+        }
+    }
+}
+
+/* Takes `text` over. NULL: out of memory. */
+static char *with_domains(const struct node_names *names, const struct collection *all, char *text,
+                          size_t *size)
+{
+    char *longer = NULL;
+    FILE *out = text != NULL ? open_memstream(&longer, size) : NULL;
+    if (out != NULL) {
+        (void)fputs(text, out);
+        node_publication_each(
+            names->directory, write_domain,
+            &(struct domain_lines){.all = all, .directory = names->directory, .out = out});
+    }
+    free(text);
+    if (out != NULL && fclose(out) == 0)
+        return longer;
+    free(longer);
+    return NULL;
+}
+
 /* NULL: out of memory. */
 static char *describe_pool(const struct node_names *names, size_t *size)
 {
@@ -142,6 +201,8 @@ static char *describe_pool(const struct node_names *names, size_t *size)
     if (machines == NULL || names->view.shows != NULL)
         count = 0;
     char *text = node_names_text(machines, count, all.vms, all.count, size);
+    if (all.count > 0)
+        text = with_domains(names, &all, text, size);
     free(machines);
     free(all.vms);
     return with_page(pool, text, size);

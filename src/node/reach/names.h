@@ -5,6 +5,8 @@
  * which reads them from a file and asks the servers in /etc/resolv.conf for all other names. It
  * runs as a user without rights. On a rented machine it knows no name of the pool.
  *
+ * An internal domain has the addresses of its VM, wherever that VM has a name.
+ *
  * While the pool has a VM with --no-internet, a second dnsmasq knows the same names and asks no
  * other server.
  *

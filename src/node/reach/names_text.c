@@ -62,6 +62,17 @@ static void write_vm(FILE *out, const struct node_named_vm *vm, bool meant)
     }
 }
 
+void node_names_write_domain(FILE *out, const struct ppn_publication *publication, bool ipv6)
+{
+    const uint8_t *const addresses[] = {publication->ipv4, publication->ipv6};
+    for (uint32_t i = 0; i < (ipv6 ? 2U : 1U); i++) {
+        char text[OS_ENDPOINT_TEXT];
+        os_address_text(addresses[i], text);
+        if (!ppn_address_is_zero(addresses[i]))
+            (void)fprintf(out, "%s %s\n", text, publication->domain);
+    }
+}
+
 /* All VMs of one name, by machine. */
 static void write_namesakes(FILE *out, const struct node_named_vm *vms, uint32_t count,
                             bool is_machine)

@@ -7,8 +7,10 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "lib/base/name.h"
+#include "lib/model/publication.h"
 #include "pool/ownership/listing.h"
 
 struct node_named_machine {
@@ -28,6 +30,9 @@ struct node_named_vm {
 bool node_names_may_shorten(const char *name, const struct ownership_listing *word);
 /* Whether a machine has the name NAME.ppn. A rented one never gets that of the web UI. */
 bool node_names_lists_machine(const char *name, uint32_t rights);
+
+/* Writes the lines of an internal domain. */
+void node_names_write_domain(FILE *out, const struct ppn_publication *publication, bool ipv6);
 
 /* Sorts both arrays. The text is the caller's to free, size does not count its NUL; NULL: out of
  * memory. */

@@ -10,6 +10,7 @@
 #include "lib/base/step.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
+#include "node/reach/domain_lookups.h"
 #include "node/reach/domains.h"
 #include "node/reach/lan_address.h"
 #include "node/reach/transit.h"
@@ -26,6 +27,7 @@ struct judging {
     struct node_publish *publish;
     struct judging *next;
     struct ppn_publication publication;
+    bool makes_public;
     struct node_publish_ask *ask;
     struct node_exchange exchange;
     struct ppn_instant until;
@@ -42,6 +44,7 @@ struct node_publish {
     struct ppn_publication publications[VM_PUBLISHED_MAX];
     uint32_t count;
     struct node_domain domains[VM_PUBLISHED_MAX];
+    struct node_domain_lookups *lookups;
     struct node_lan_addresses lans;
     struct node_transit transit;
     struct os_timer transit_ends;
@@ -136,6 +139,29 @@ static void put(struct node_publish *publish, const struct ppn_publication *publ
     publish->answered[publish->count++] = *published;
 }
 
+struct exposure {
+    const struct ppn_publication *publication;
+    bool found;
+};
+
+static void look_for_exposed(void *context, const struct ppn_publication *internal,
+                             const struct ppn_node_id *)
+{
+    struct exposure *exposure = context;
+    exposure->found |= ppn_publication_exposes(exposure->publication, internal);
+}
+
+/* An internal domain wins over a later publication, because the VM's machine may have stored that
+ * one without knowing the rule. */
+static bool is_exposing(const struct node_publish *publish,
+                        const struct ppn_publication *publication)
+{
+    struct exposure exposure = {.publication = publication};
+    if (publication->vm_port == PPN_PORT_HTTPS)
+        node_publication_each(publish->config.directory, look_for_exposed, &exposure);
+    return exposure.found;
+}
+
 static bool add(void *context, const struct ppn_publication *publication,
                 const struct ppn_node_id *host)
 {
@@ -152,7 +178,8 @@ static bool add(void *context, const struct ppn_publication *publication,
     set_guest(pool, publication, host, &published);
     /* Without an address it is a copy that is arriving or has left, and must not take the port. */
     if ((ppn_address_is_zero(published.ipv4) && ppn_address_is_zero(published.ipv6)) ||
-        !node_publication_answering(pool, publication, host, &answering))
+        !node_publication_answering(pool, publication, host, &answering) ||
+        is_exposing(publish, publication))
         return false;
     if (ppn_node_id_equal(&answering.id, self)) {
         if (!can_answer(publish, publication) || !take_place(publish, publication))
@@ -165,7 +192,7 @@ static bool add(void *context, const struct ppn_publication *publication,
         return false;
     }
     put(publish, publication, &published);
-    if (published.proxied) {
+    if (published.proxied && !ppn_publication_is_internal(publication)) {
         published.port = published.vm_port = PPN_PORT_HTTP;
         put(publish, publication, &published);
     }
@@ -183,12 +210,13 @@ static void serve_domains(struct node_publish *publish)
     for (uint32_t i = 0; i < publish->count; i++) {
         const struct vm_published *vm = &publish->answered[i];
         const uint8_t *address = ipv4 && !ppn_address_is_zero(vm->ipv4) ? vm->ipv4 : vm->ipv6;
-        if (!vm->proxied || vm->port != PPN_PORT_HTTPS || !answers_here(vm) ||
+        if (!vm->proxied || vm->port != publish->publications[i].port || !answers_here(vm) ||
             ppn_address_is_zero(address))
             continue;
         struct node_domain *domain = &publish->domains[count++];
         memcpy(domain->name, publish->publications[i].domain, sizeof(domain->name));
         memcpy(domain->address, address, sizeof(domain->address));
+        domain->internal = ppn_publication_is_internal(&publish->publications[i]);
     }
     node_domains_serve(publish->config.domains, publish->domains, count);
 }
@@ -207,12 +235,18 @@ static void update(void *context)
         ppn_log(PPN_LOG_ERROR, "publish",
                 "text=\"out of memory: published ports were not updated\"");
     serve_domains(publish);
+    node_domain_lookups_changed(publish->lookups);
 }
 
 void node_publish_changed(struct node_publish *publish)
 {
     if (publish != NULL)
         os_defer(publish->config.pool->loop, &publish->update);
+}
+
+struct node_domain_lookups *node_publish_lookups(const struct node_publish *publish)
+{
+    return publish->lookups;
 }
 
 bool node_publish_is_taken(const struct node_publish *publish,
@@ -281,6 +315,29 @@ static enum ppn_error taken(const struct node_pool *pool, const struct ppn_publi
                     publication->vm_port);
 }
 
+/* For two publications of one VM, of which one would expose the other. */
+static enum ppn_error refuse_exposure(const struct ppn_publication *known, const char *vm,
+                                      struct ppn_failure *failure)
+{
+    char port[sizeof("65535")];
+    (void)snprintf(port, sizeof(port), "%u", known->port);
+    const char *what = known->domain[0] != '\0' ? known->domain : port;
+    if (ppn_publication_is_internal(known))
+        return ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(UNPUBLISH, vm, what),
+                             "this would expose the internal domain %s of %s; use another VM, or "
+                             "first: {next}",
+                             what, vm);
+    return ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(UNPUBLISH, vm, what),
+                         "the web server of %s is public at %s%s, so it cannot have an internal "
+                         "domain; first: {next}",
+                         vm, what == port ? "port " : "", what);
+}
+
+static bool is_exposure(const struct ppn_publication *a, const struct ppn_publication *b)
+{
+    return ppn_publication_exposes(a, b) || ppn_publication_exposes(b, a);
+}
+
 /* EXISTS if another VM has the port; the failure names it. The asker's node is the most likely to
  * know that name. */
 enum ppn_error node_publish_check_listed(const struct node_publish *publish,
@@ -297,6 +354,8 @@ enum ppn_error node_publish_check_listed(const struct node_publish *publish,
     const struct node_pool *pool = publish->config.pool;
     bool known = node_vm_by_id(publish->config.directory, &search.taken.vm, &vm) == PPN_OK;
     const char *what = known ? "the VM " : "another VM", *who = known ? vm.info.config.name : "";
+    if (is_exposure(&search.taken, publication))
+        return refuse_exposure(&search.taken, who, failure);
     const char *domain = search.taken.domain;
     char scratch[PPN_FINGERPRINT_TEXT], port[8], end[PPN_NAME_MAX + PPN_DOMAIN_MAX + 64] = "";
     if (publication->domain[0] == '\0')
@@ -366,10 +425,32 @@ static bool has_room(const struct node_publish *publish, const struct ppn_node_i
     return count < PPN_PUBLICATIONS_MAX / 2 || node_member_operates(pool, asker);
 }
 
-/* Stores the publication if the VM is here, and the asker signed it and may handle the VM. */
-static enum ppn_error keep(struct node_publish *publish, const struct ppn_publication *publication,
-                           const struct ppn_node_id *asker, struct ppn_failure *failure)
+/* The VM's machine decides this, because the asker may not know the VM's internal domains. */
+static enum ppn_error check_internal(const struct judging *judging,
+                                     const struct ppn_vm_config *config,
+                                     struct ppn_failure *failure)
 {
+    const struct ppn_publication *wanted = &judging->publication;
+    for (uint32_t i = 0; i < config->publication_count; i++) {
+        const struct ppn_publication *known = &config->publications[i];
+        if (!is_exposure(known, wanted))
+            continue;
+        if (strcmp(known->domain, wanted->domain) != 0)
+            return refuse_exposure(known, config->name, failure);
+        if (ppn_publication_is_internal(known) && !judging->makes_public)
+            return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                            "%s is internal; to change that, use --public on an upgraded machine",
+                            known->domain);
+    }
+    return PPN_OK;
+}
+
+/* Stores the publication if the VM is here, and the asker signed it and may handle the VM. */
+static enum ppn_error keep(const struct judging *judging, const struct ppn_node_id *asker,
+                           struct ppn_failure *failure)
+{
+    const struct node_publish *publish = judging->publish;
+    const struct ppn_publication *publication = &judging->publication;
     const struct node_pool *pool = publish->config.pool;
     struct vm_host *host = node_own_vms_host(publish->config.own_vms);
     struct ppn_vm_info info;
@@ -386,6 +467,8 @@ static enum ppn_error keep(struct node_publish *publish, const struct ppn_public
         !node_publication_sound(publication) ||
         !node_publication_check(&pool->network, publication))
         return ppn_fail(failure, PPN_ERROR_INVALID, "this is not signed for this VM");
+    if (check_internal(judging, &info.config, failure) != PPN_OK)
+        return failure->code;
     if (!has_room(publish, asker))
         return ppn_fail(failure, PPN_ERROR_FULL,
                         "%s has reached its limit on published ports for machines without the "
@@ -462,7 +545,7 @@ static void judge(struct judging *judging, const struct ppn_node_id *asker)
     struct ppn_publication *publication = &judging->publication;
     struct ppn_failure failure = {0};
     if (memcmp(publication->signature, unsigned_yet, sizeof(unsigned_yet)) != 0) {
-        if (keep(publish, publication, asker, &failure) == PPN_OK)
+        if (keep(judging, asker, &failure) == PPN_OK)
             look_whether_written(judging);
         else
             finish(judging, &failure);
@@ -523,6 +606,7 @@ void node_publish_frame(struct node_publish *publish, struct node_link *link,
         .close = {.reason = PPN_ERROR_BUSY, .text = ppn_slice("busy", 4)}};
     struct ppn_node_id asker = *node_link_peer(link);
     if (judging != NULL) {
+        judging->makes_public = frame->makes_public;
         judging->exchange = (struct node_exchange){
             .context = judging, .on_frame = asker_frame, .on_end = asker_gone};
         if (node_exchange_accept(link, frame, &judging->exchange, ppn_seconds(0)) == PPN_OK) {
@@ -558,7 +642,8 @@ void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to
                       const struct ppn_publication *publication, struct node_publish_ask *ask)
 {
     const struct node_pool *pool = publish->config.pool;
-    struct wire_peer_frame frame = {.kind = WIRE_PEER_PUBLISH, .publication = *publication};
+    struct wire_peer_frame frame = {
+        .kind = WIRE_PEER_PUBLISH, .publication = *publication, .makes_public = ask->makes_public};
     struct ppn_failure failure = {0};
     ask->exchange = (struct node_exchange){.context = ask, .on_frame = answer, .on_end = no_answer};
     if (!ppn_node_id_is_zero(&publication->node) &&
@@ -573,6 +658,7 @@ void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to
             return;
         }
         judging->ask = ask;
+        judging->makes_public = ask->makes_public;
         judge(judging, &pool->identity.id);
         return;
     }
@@ -598,8 +684,12 @@ enum ppn_error node_publish_open(const struct node_publish_config *config,
                                  struct node_publish **out, struct ppn_failure *failure)
 {
     struct node_publish *publish = calloc(1, sizeof(*publish));
-    if (publish == NULL)
+    if (publish != NULL)
+        publish->lookups = node_domain_lookups_open(config->pool, config->directory);
+    if (publish == NULL || publish->lookups == NULL) {
+        free(publish);
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
     publish->config = *config;
     publish->lans.pool = config->pool;
     os_closure_init(&publish->update, update, publish);
@@ -621,5 +711,6 @@ void node_publish_close(struct node_publish *publish)
     os_timer_stop(&publish->transit_ends);
     node_lan_begin(&publish->lans);
     node_lan_end(&publish->lans);
+    node_domain_lookups_close(publish->lookups);
     free(publish);
 }

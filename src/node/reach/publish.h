@@ -15,6 +15,7 @@
 #include "node/peers/peers.h"
 
 struct node_directory;
+struct node_domain_lookups;
 struct node_domains;
 struct node_own_vms;
 struct node_pool;
@@ -40,6 +41,9 @@ void node_publish_changed(struct node_publish *publish);
 bool node_publish_is_taken(const struct node_publish *publish,
                            const struct ppn_publication *publication);
 
+/* What the DNS says about the internal domains. */
+struct node_domain_lookups *node_publish_lookups(const struct node_publish *publish);
+
 /* EXISTS if a listed publication conflicts with this one, which names a node. It ignores those for
  * which `closes` is true. node_publish_ask makes the same check, and ignores none. */
 typedef bool node_publish_closes_fn(void *context, const struct ppn_publication *publication);
@@ -54,6 +58,7 @@ struct node_publish_ask {
     void *context;
     void (*done)(void *context, const struct ppn_publication *answer,
                  const struct ppn_failure *failure);
+    bool makes_public; /* the owner has asked to make an internal domain public */
     struct node_exchange exchange;
 };
 void node_publish_ask(struct node_publish *publish, const struct ppn_node_id *to,

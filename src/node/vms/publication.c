@@ -53,9 +53,12 @@ void node_publication_sign(const struct ppn_hash *network, const struct ppn_node
 
 static bool is_well_formed(const struct ppn_publication *publication)
 {
+    bool has_ports = ppn_publication_is_internal(publication)
+                         ? publication->port == PPN_PORT_HTTP
+                         : publication->port == PPN_PORT_HTTPS &&
+                               publication->vm_port == PPN_PORT_HTTPS;
     return publication->domain[0] == '\0' ||
-           (publication->port == PPN_PORT_HTTPS && publication->vm_port == PPN_PORT_HTTPS &&
-            !publication->udp && !ppn_node_id_is_zero(&publication->node) &&
+           (has_ports && !publication->udp && !ppn_node_id_is_zero(&publication->node) &&
             ppn_address_is_zero(publication->address));
 }
 

@@ -137,6 +137,10 @@ static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
         reason(c, &frame->image_none.reason);
         return;
     case WIRE_PEER_PUBLISH:
+        wire_publication(c, &frame->publication);
+        if (wire_more(c))
+            wire_bool(c, &frame->makes_public);
+        return;
     case WIRE_PEER_PUBLISHED:
         wire_publication(c, &frame->publication);
         return;

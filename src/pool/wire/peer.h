@@ -66,7 +66,7 @@ enum wire_peer_rule {
     X(IMAGE_WANT, 20, OPENER, 3)      /* hash, offset, length */                                   \
     X(IMAGE_DATA, 21, ANSWERER, 4)    /* ends the stream */                                        \
     X(IMAGE_NONE, 22, ANSWERER, 2)    /* ends the stream */                                        \
-    X(PUBLISH, 23, OPENER, 1)         /* asks to check a publication; if signed, to store it */    \
+    X(PUBLISH, 23, OPENER, 2)         /* asks to check a publication; if signed, to store it */    \
     X(PUBLISHED, 24, ANSWERER, 1)     /* the same with its address; ends the stream */             \
     X(NAME_CLAIM, 25, OPENER, 2)      /* a VM name, and the request that wants it */               \
     X(NAME_HOLDER, 26, ANSWERER, 2)   /* the name, and the request that has it; ends the stream */ \
@@ -257,8 +257,11 @@ struct wire_peer_frame {
         struct wire_image_want image_want;
         struct wire_image_data image_data;
         struct wire_image_none image_none;
-        struct ppn_publication publication; /* PUBLISH, PUBLISHED */
-        struct wire_name_use name_use;      /* NAME_CLAIM, NAME_HOLDER */
+        struct {
+            struct ppn_publication publication; /* PUBLISH, PUBLISHED */
+            bool makes_public;                  /* PUBLISH: it may replace an internal domain */
+        };
+        struct wire_name_use name_use; /* NAME_CLAIM, NAME_HOLDER */
         struct wire_api_request api_request;
         struct wire_api_head api_head;
         struct ppn_slice api_data;

@@ -385,16 +385,70 @@ store_settings() {
 
 wants_proxy() { has_systemd && [ -s "$recipe/web" ] && [ "$(cat "$recipe/web")" != 443 ]; }
 
-# Port 80 is left to the app, so the challenge for a domain's certificate uses port 443. Without a TLS setting of its
-# own, such as "protocols", Caddy would show the pool's certificate for the domain too.
+# Stores the VM's published domains, as lines "internal NAME" and "public NAME", and makes Caddy serve them. The
+# marker "internal" outlives the list, so that a restored VM does not become public by default.
+refresh_domains() {
+    answer=$(ask_machine domains) && [ "$answer" != "$(text_of "$state/domains")" ] || return 0
+    case $answer in
+    *'internal '*) touch "$state/internal" ;;
+    public*) rm -f "$state/internal" ;;
+    esac
+    lines "$answer" | write "$state/domains" 644
+    refresh_proxy
+    touch /run/ppn-app.changed
+}
+may_have_domain() { [ -s "$recipe/web" ] || [ -s "$recipe/domain" ] || [ -e "$recipe/compose" ]; }
+domains_of() { text_of "$state/domains" | sed -n "s/^$1 \([a-z0-9.-]*\)\$/\1/p"; } # internal|public
+
+acme='acme-v02.api.letsencrypt.org'
+
+# Without a TLS setting of its own, such as "protocols", Caddy would show the pool's certificate for the domain too.
+# After a failure, it would use the staging server until that succeeds, which the CAA record does not allow.
+caddy_site() { # DOMAIN OPTION-OF-THE-ISSUER...
+    lines "$1 {" 'tls {' 'protocols tls1.2 tls1.3' 'issuer acme {' "test_dir https://$acme/directory"
+    shift
+    lines "$@" '}' '}' "reverse_proxy 127.0.0.1:$port" '}'
+}
+
+# Port 80 is left to the app, so the challenge for a public domain uses port 443. For an internal one, Caddy opens port
+# 402 (PPN_PORT_ACME) during a challenge, and serves nothing else there.
 caddyfile() {
     port=$(cat "$recipe/web") domain=$(text_of "$recipe/domain")
     case $port$domain in *[!a-zA-Z0-9.-]*) die "The recipe's port or domain is not valid." ;; esac
     printf '%s\n' '# Written by ppn-app.' '{' 'admin unix//var/lib/caddy/admin.sock' 'auto_https disable_redirects' '}'
     [ ! -s /etc/ssl/ppn/cert.pem ] ||
         printf '%s\n' ':443 {' 'tls /etc/ssl/ppn/cert.pem /etc/ssl/ppn/key.pem' "reverse_proxy 127.0.0.1:$port" '}'
-    [ -z "$domain" ] || printf '%s\n' "$domain {" 'tls {' 'protocols tls1.2 tls1.3' 'issuer acme {' \
-        disable_http_challenge '}' '}' "reverse_proxy 127.0.0.1:$port" '}'
+    for name in $(domains_of internal); do caddy_site "$name" disable_tlsalpn_challenge 'alt_http_port 402'; done
+    for name in $({ lines "$domain" && domains_of public; } | sort -u); do
+        grep -qsxF "internal $name" "$state/domains" || caddy_site "$name" disable_http_challenge
+    done
+}
+
+# Caddy renews a certificate when a third of its lifetime is left. So with a quarter left, it has been failing for a while.
+certificate_problem() { # DOMAIN
+    dates=$(timeout 20 openssl s_client -connect 127.0.0.1:443 -servername "$1" -verify_hostname "$1" -verify_return_error \
+        </dev/null 2>/dev/null | openssl x509 -noout -dates 2>/dev/null | sed 's/.*=//') || dates=
+    if [ -z "$dates" ] && [ ! -e "$state/proxy" ]; then
+        echo "problem certificate-missing warning The app serves HTTPS itself, and has no valid certificate for $1." \
+            "Remove its port 443, and set it up again."
+    elif [ -z "$dates" ]; then
+        echo "problem certificate-missing warning It has no valid certificate for $1. Check the domain's DNS records."
+    else
+        start=$(date -d "${dates%"$newline"*}" +%s) end=$(date -d "${dates#*"$newline"}" +%s)
+        [ $((4 * (end - $(date +%s)))) -gt $((end - start)) ] ||
+            echo "problem certificate-expiring warning The certificate for $1 has not been renewed, and expires on" \
+                "$(date -ud "@$end" +%F). Check the domain's DNS records."
+    fi
+}
+
+# A public domain may have a web server that uses no HTTPS, so it is checked only if Caddy serves it.
+https_findings() {
+    [ ! -e "$state/internal" ] || echo internal
+    if [ -e "$state/proxy" ]; then echo 'https runner'; else echo 'https app'; fi
+    [ -f "$state/domains" ] || return 0
+    for name in $(domains_of internal; [ ! -e "$state/proxy" ] || domains_of public); do certificate_problem "$name"; done
+    sed -n 's/^[[:space:]]*"location": "\(.*\)",\{0,1\}$/acme \1/p' \
+        /var/lib/caddy/.local/share/caddy/acme/$acme-directory/users/default/default.json 2>/dev/null || :
 }
 
 stop_proxy() {
@@ -694,6 +748,7 @@ findings() { # ok|failed
         "that its disk has missed, so it may stay closed. Check that the disk has space, and restart it."
     [ ! -e /run/ppn-app.counters-failed ] || echo "problem counters-failed warning The pool cannot record its changes of" \
         "access, so a restore would undo them. Run it on one of your own machines, and upgrade that machine."
+    https_findings || :
     support_problem || :
 }
 
@@ -701,6 +756,7 @@ findings() { # ok|failed
 shorten() {
     LC_ALL=C tr -d '\000-\011\013-\037' | cut -b 1-200 | LC_ALL=C awk '
         /^usage [0-9]+ [0-9]+$/ && !usages++
+        /^(https runner|https app|internal|acme [^ ]+)$/ && !seen[$1]++
         /^problem [^ ]+ error ./ && shown++ < 3
         /^problem [^ ]+ warning ./ && warnings < 3 { warning[++warnings] = $0 }
         END { for (i = 1; i <= warnings && shown++ < 3; i++) print warning[i] }'
@@ -768,13 +824,14 @@ watch() {
     done
 }
 
-needs_refresh() { [ -s "$recipe/scripts/people" ] || [ -s "$recipe/scripts/counters" ] || [ -e "$state/proxy" ] || reads_sync; }
+needs_refresh() { [ -s "$recipe/scripts/people" ] || [ -s "$recipe/scripts/counters" ] || may_have_domain || reads_sync; }
 
 refresh() { # ROUND
     [ -d "$recipe" ] && [ ! -e "$recipe/unfinished" ] && try_lock job || return 0
     refresh_sync || : # logins must follow the people also on a full disk
     [ "$1" = 0 ] || (refresh_counters) || : # a status request is round 0, and should not wait another second
     refresh_people
+    [ "$1" = 0 ] || ! may_have_domain || refresh_domains
     [ $(($1 % 10)) != 9 ] || refresh_proxy
 }
 
@@ -880,6 +937,7 @@ show_plan() { # FOLDER
 # Tells ppn up how much disk space is free, which lines of the manifest it must send, and the first few files that would
 # be removed.
 show_needs() { # with $changes
+    [ ! -e "$state/internal" ] || echo '=internal'
     df -Pk "$state/" /var/lib 2>/dev/null | awk 'NR == 2 && $2 > 0 { print "=free", $4 }'
     lines "$changes" | awk '
         $1 == "write" || $1 == "copy" { if (last && $2 > last + 1) { print "=need", first, last; last = 0 } if (!last) first = $2; last = $2 }
@@ -972,6 +1030,7 @@ set_up() {
     run_script setup || revert
     [ ! -d "$recipe/previous" ] || { mv "$recipe/previous" "$recipe/obsolete" && rm -r "$recipe/obsolete"; }
     install_proxy
+    [ ! -e "$state/proxy" ] || refresh_domains
     refresh_proxy
     refresh_counters
     refresh_people

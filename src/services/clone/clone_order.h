@@ -30,7 +30,7 @@ struct node_clone_order {
     /* For a restore: its source, and the ports that the original published ("80:8080/tcp
      * example.org"). */
     char repo[256], backup[65];
-    char ports[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + 1)];
+    char ports[PPN_PUBLICATIONS_OF_VM_MAX * PPN_PUBLICATION_TEXT];
 };
 
 /* Returns NULL if memory runs out. */

@@ -16,6 +16,7 @@
 #include "services/devices/people/access.h"
 #include "services/https/authority.h"
 #include "services/https/core/request.h"
+#include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 
 enum {
@@ -211,6 +212,27 @@ static void send_sync(struct https_client *client)
         answer(client, "503 Service Unavailable", "this VM is not known", "\n");
 }
 
+static void send_domains(struct https_client *client)
+{
+    const struct node_flows *flows = client->guests->flows;
+    char list[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + sizeof("internal \n"))] = "";
+    struct node_vm vm;
+    struct ppn_vm_info own;
+    size_t size = 0;
+    if (!find_vm(flows, client->address, &vm) || !vm_host_find(flows->host, &vm.info.id, &own)) {
+        answer(client, "503 Service Unavailable", "this VM is not known", "\n");
+        return;
+    }
+    for (uint32_t i = 0; i < own.config.publication_count; i++) {
+        const struct ppn_publication *known = &own.config.publications[i];
+        if (known->domain[0] != '\0')
+            size += (size_t)snprintf(list + size, sizeof(list) - size, "%s %s\n",
+                                     ppn_publication_is_internal(known) ? "internal" : "public",
+                                     known->domain);
+    }
+    answer(client, "200 OK", list, "");
+}
+
 static void send_counters(void *context, const struct ppn_failure *failure)
 {
     struct https_client *client = context;
@@ -270,6 +292,8 @@ static void on_timer(void *context)
         send_people(client);
     else if (client->request == HTTPS_REQUEST_SYNC)
         send_sync(client);
+    else if (client->request == HTTPS_REQUEST_DOMAINS)
+        send_domains(client);
     else if (client->request == HTTPS_REQUEST_COUNTERS)
         raise_counters(client);
     else if (check_on(client->guests->flows, &failure) != PPN_OK)

@@ -13,8 +13,10 @@
 #include "node/pool/flows.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
+#include "services/reach/internal_domain.h"
 #include "services/replica/reply.h"
 #include "node/reach/answering.h"
+#include "node/reach/domain_lookups.h"
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
@@ -23,7 +25,11 @@
 #include "vm/core/vm_publish.h"
 #include "vm/host/vm_host.h"
 
-/* A port that is being published. The answering node is asked first, then the VM's node. */
+/* What a request says about a domain. */
+enum scope { SCOPE_UNCHANGED, SCOPE_INTERNAL, SCOPE_PUBLIC };
+
+/* A port that is being published. The answering node is asked first, then the VM's node. For an
+ * internal domain, port 443 is published in the office between these two steps. */
 struct publishing {
     const struct node_flows *flows;
     struct api_request *request;
@@ -31,6 +37,10 @@ struct publishing {
     struct ppn_publication publication;
     struct node_publish_ask ask;
     bool is_signed;
+    enum scope scope;
+    bool needs_office_port;
+    uint8_t office_address[16];       /* of that port, which the lists may not have yet */
+    struct ppn_publication postponed; /* the domain, while its office port is being published */
     struct node_directory_wait wait; /* for the current ports of the VM */
 };
 
@@ -84,9 +94,10 @@ static void look_for_rival(void *context, const struct ppn_publication *other,
         rival->found = true;
 }
 
-static void view_port(const struct node_flows *flows, const struct ppn_publication *publication,
-                      const struct ppn_node_id *host, struct node_member *answering,
-                      struct node_vm *vm, struct api_port_view *view)
+static void view_forwarding(const struct node_flows *flows,
+                            const struct ppn_publication *publication,
+                            const struct ppn_node_id *host, struct node_member *answering,
+                            struct node_vm *vm, struct api_port_view *view)
 {
     static char advised[PPN_FAILURE_TEXT_MAX]; /* a view is written before the next one is made */
     const struct node_pool *pool = flows->pool;
@@ -119,7 +130,8 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
     view->node = answering->name;
     if (!view->lan_only)
         add_addresses(pool, &answering->id, view);
-    if (!ppn_node_id_equal(&answering->id, &pool->identity.id) &&
+    if (!ppn_publication_is_internal(publication) &&
+        !ppn_node_id_equal(&answering->id, &pool->identity.id) &&
         !node_member_alive(pool, &answering->id))
         view->problem = "the machine that serves it cannot be reached";
     else if (node_publish_is_taken(flows->publish, publication))
@@ -136,6 +148,16 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
         ppn_advise(advised, sizeof(advised), &view->problem_advice,
                    "the VM is not running: see {next}");
     }
+}
+
+static void view_port(const struct node_flows *flows, const struct ppn_publication *publication,
+                      const struct ppn_node_id *host, struct node_member *answering,
+                      struct node_vm *vm, struct api_port_view *view)
+{
+    view_forwarding(flows, publication, host, answering, vm, view);
+    if (ppn_publication_is_internal(publication))
+        internal_domain_view(flows, publication, view->vm[0] != '\0' ? vm : NULL,
+                             view->node != NULL ? &answering->id : NULL, view);
 }
 
 struct listing {
@@ -167,6 +189,7 @@ static void add_port(void *context, const struct api_port_view *view)
 
 static void serve_ports(const struct node_call *call)
 {
+    node_domain_lookups_hurry(node_publish_lookups(call->flows->publish));
     api_list_begin(call->request, API_LIST_PORTS);
     node_port_each(call->flows, add_port, call->request);
     api_list_end(call->request);
@@ -181,6 +204,7 @@ struct asked {
     char domain[PPN_DOMAIN_MAX + 1]; /* "": a port */
     uint16_t port, vm_port;
     bool udp;
+    enum scope scope;
     bool replace; /* the port may already lead to another port of the VM */
     /* The answering node; "": a machine in the LAN of the VM's node, or for a domain the only
      * machine with a public address. */
@@ -227,6 +251,13 @@ static void read_publish(struct api_fields *fields, void *arguments)
     if (word == NULL ||
         (is_port ? !asked->udp && strcmp(word, "tcp") != 0 : strlen(word) > PROTOCOL_MAX))
         api_fields_fail(fields, "the protocol must be tcp or udp");
+    if (api_fields_has(fields, "internal")) {
+        bool internal = false;
+        api_field_bool(fields, "internal", &internal);
+        asked->scope = internal ? SCOPE_INTERNAL : SCOPE_PUBLIC;
+        if (is_port)
+            api_fields_fail(fields, "only a domain can have \"internal\"");
+    }
     if (asked->vm_port == 0)
         asked->vm_port = asked->port;
     read_domain(fields, asked);
@@ -253,12 +284,42 @@ static void on_gone(void *context, struct api_request *request)
     end_publishing(context);
 }
 
+static void sign_and_store(struct publishing *publishing)
+{
+    const struct node_pool *pool = publishing->flows->pool;
+    publishing->publication.signed_unix_ms = (uint64_t)os_clock_wall().unix_ms;
+    node_publication_sign(&pool->network, &pool->identity.id, pool->identity.secret_key,
+                          &publishing->publication);
+    publishing->is_signed = true;
+    node_publish_ask(publishing->flows->publish, &publishing->vm.node, &publishing->publication,
+                     &publishing->ask);
+}
+
+static void publish_office_port(struct publishing *publishing)
+{
+    struct ppn_publication *port = &publishing->publication;
+    publishing->needs_office_port = false;
+    publishing->postponed = *port;
+    memset(port->domain, 0, sizeof(port->domain));
+    port->node = (struct ppn_node_id){};
+    port->port = port->vm_port = PPN_PORT_HTTPS;
+    node_publish_ask(publishing->flows->publish, &publishing->vm.node, port, &publishing->ask);
+}
+
+static void publish_postponed(struct publishing *publishing)
+{
+    struct ppn_publication office_port = publishing->publication;
+    publishing->publication = publishing->postponed;
+    publishing->postponed = (struct ppn_publication){};
+    memcpy(publishing->office_address, office_port.address, sizeof(office_port.address));
+    sign_and_store(publishing);
+}
+
 static void on_answer(void *context, const struct ppn_publication *answer,
                       const struct ppn_failure *failure)
 {
     struct publishing *publishing = context;
     const struct node_flows *flows = publishing->flows;
-    const struct node_pool *pool = flows->pool;
     struct api_request *request = publishing->request;
     struct node_member member;
     struct node_vm vm;
@@ -269,8 +330,18 @@ static void on_answer(void *context, const struct ppn_publication *answer,
         api_reply_failure(request, &why);
         return;
     }
+    if (publishing->needs_office_port) {
+        publish_office_port(publishing);
+        return;
+    }
+    if (publishing->is_signed && publishing->postponed.domain[0] != '\0') {
+        publish_postponed(publishing);
+        return;
+    }
     if (publishing->is_signed) {
         view_port(flows, &publishing->publication, &publishing->vm.node, &member, &vm, &view);
+        if (!ppn_address_is_zero(publishing->office_address))
+            memcpy(view.internal.office_address, publishing->office_address, 16);
         json_t *port = json_pack("{so}", "port", api_json_port(&view));
         vm = publishing->vm;
         end_publishing(publishing);
@@ -283,12 +354,7 @@ static void on_answer(void *context, const struct ppn_publication *answer,
         memcpy(publishing->publication.address, answer->address, sizeof(answer->address));
         publishing->publication.address_bits = answer->address_bits;
     }
-    publishing->publication.signed_unix_ms = (uint64_t)os_clock_wall().unix_ms;
-    node_publication_sign(&pool->network, &pool->identity.id, pool->identity.secret_key,
-                          &publishing->publication);
-    publishing->is_signed = true;
-    node_publish_ask(flows->publish, &publishing->vm.node, &publishing->publication,
-                     &publishing->ask);
+    sign_and_store(publishing);
 }
 
 /* The only member with a public address. */
@@ -316,9 +382,18 @@ static bool find_public(const struct node_pool *pool, struct node_member *found,
     return false;
 }
 
+/* A domain stays on its machine when it is or becomes internal, or stops being so. */
+static bool find_current(const struct node_flows *flows, const struct asked *asked,
+                         const struct ppn_publication *publication, struct node_member *found)
+{
+    struct internal_domain_facts facts = internal_domain_facts(flows, publication);
+    return (facts.is_internal || asked->scope != SCOPE_UNCHANGED) &&
+           !ppn_node_id_is_zero(&facts.node) && node_member_now(flows->pool, &facts.node, found);
+}
+
 /* Sets the port or the domain, and the node that answers. False: the request got an error. */
 static bool describe_asked(const struct node_call *call, const struct asked *asked,
-                           struct ppn_publication *publication)
+                           const struct ppn_request_id *vm, struct ppn_publication *publication)
 {
     const struct node_pool *pool = call->flows->pool;
     struct node_member member = {.name = NULL};
@@ -328,15 +403,40 @@ static bool describe_asked(const struct node_call *call, const struct asked *ask
                        "no node %s; see {next}", asked->node);
         return false;
     }
-    if (asked->domain[0] != '\0' && member.name == NULL && !find_public(pool, &member, &failure)) {
+
+    *publication = (struct ppn_publication){
+        .vm = *vm, .port = asked->port, .vm_port = asked->vm_port, .udp = asked->udp};
+    memcpy(publication->domain, asked->domain, sizeof(asked->domain));
+    if (asked->domain[0] != '\0' && member.name == NULL &&
+        !find_current(call->flows, asked, publication, &member) &&
+        !find_public(pool, &member, &failure)) {
         api_reply_failure(call->request, &failure);
         return false;
     }
-
-    *publication = (struct ppn_publication){
-        .port = asked->port, .vm_port = asked->vm_port, .udp = asked->udp, .node = member.id};
-    memcpy(publication->domain, asked->domain, sizeof(asked->domain));
+    publication->node = member.id;
     return true;
+}
+
+/* Makes a domain internal if the request says so, or if it says nothing and the VM's domains are
+ * internal. `vm` is NULL for a VM that does not exist yet. False: the request got an error. */
+static bool apply_scope(const struct node_flows *flows, struct api_request *request,
+                        enum scope scope, const struct node_vm *vm,
+                        struct ppn_publication *publication)
+{
+    struct ppn_failure failure = {};
+    struct internal_domain_facts facts = internal_domain_facts(flows, publication);
+    bool was_internal = facts.has_internal || (vm != NULL && ppn_node_id_is_zero(&facts.node) &&
+                                               vm->info.status.report.https.internal);
+    if (publication->domain[0] == '\0' || scope == SCOPE_PUBLIC ||
+        (scope == SCOPE_UNCHANGED && !was_internal))
+        return true;
+
+    ppn_publication_set_internal(publication);
+    if (internal_domain_check(flows->pool, publication, vm != NULL ? &vm->node : NULL, &failure) ==
+        PPN_OK)
+        return true;
+    api_reply_failure(request, &failure);
+    return false;
 }
 
 static void ask_answering_node(struct publishing *publishing)
@@ -365,6 +465,21 @@ static void look_for_displaced(void *context, const struct ppn_publication *know
         displaced->vm_port = known->vm_port;
 }
 
+/* False: the request got an error. */
+static bool publish_domain(struct publishing *publishing)
+{
+    struct ppn_publication *domain = &publishing->publication;
+    if (!apply_scope(publishing->flows, publishing->request, publishing->scope, &publishing->vm,
+                     domain))
+        return false;
+    publishing->needs_office_port = ppn_publication_is_internal(domain) &&
+                                    !publishing->vm.info.config.demand.lan &&
+                                    !internal_domain_facts(publishing->flows, domain).has_office_port;
+    publishing->ask.makes_public = publishing->scope == SCOPE_PUBLIC;
+    ask_answering_node(publishing);
+    return true;
+}
+
 /* Repeating a publication is allowed, but changing where the port leads unpublishes a service. */
 static void publish_unless_displacing(void *context)
 {
@@ -373,6 +488,9 @@ static void publish_unless_displacing(void *context)
     struct displaced displaced = {.wanted = wanted};
     if (publishing->request != NULL && publishing->flows->pool->stopping) {
         api_reply_error(publishing->request, PPN_ERROR_CLOSED, "ppn-node is stopping");
+    } else if (publishing->request != NULL && wanted->domain[0] != '\0') {
+        if (publish_domain(publishing))
+            return;
     } else if (publishing->request != NULL) {
         node_publication_each(publishing->flows->directory, look_for_displaced, &displaced);
         if (displaced.vm_port == 0) {
@@ -413,13 +531,14 @@ static void serve_vm_publish(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
     struct api_request *request = call->request;
+    const struct asked *arguments = call->arguments;
     struct ppn_publication asked;
     const struct node_vm vm = call->vm;
     if (ppn_address_is_zero(vm.info.status.address.ipv6)) {
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s has no network", vm.info.config.name);
         return;
     }
-    if (!describe_asked(call, call->arguments, &asked))
+    if (!describe_asked(call, arguments, &vm.info.id, &asked))
         return;
     struct publishing *publishing = node_call_allocate(call, sizeof(*publishing));
     if (publishing == NULL)
@@ -427,12 +546,12 @@ static void serve_vm_publish(const struct node_call *call)
     *publishing =
         (struct publishing){.flows = flows, .request = request, .vm = vm, .publication = asked};
     struct ppn_publication *publication = &publishing->publication;
-    publication->vm = vm.info.id;
+    publishing->scope = arguments->scope;
     memcpy(publication->ipv4, vm.info.status.address.ipv4, sizeof(publication->ipv4));
     memcpy(publication->ipv6, vm.info.status.address.ipv6, sizeof(publication->ipv6));
     publishing->ask.context = publishing;
     publishing->ask.done = on_answer;
-    if (((const struct asked *)call->arguments)->replace || asked.domain[0] != '\0')
+    if (arguments->replace && asked.domain[0] == '\0')
         ask_answering_node(publishing);
     else
         check_displaced(publishing);
@@ -539,9 +658,11 @@ static void serve_port_preview(const struct node_call *call)
     struct ppn_publication publication;
     struct ppn_failure failure;
     struct node_member host;
-    if (!describe_asked(call, &preview->asked, &publication))
+    struct node_vm vm;
+    bool exists = node_vm_by_id(flows->directory, &preview->id, &vm) == PPN_OK;
+    if (!describe_asked(call, &preview->asked, &preview->id, &publication) ||
+        !apply_scope(flows, call->request, preview->asked.scope, exists ? &vm : NULL, &publication))
         return;
-    publication.vm = preview->id;
 
     if (ppn_node_id_is_zero(&publication.node)) {
         if (node_member_by_name(flows->pool, preview->vm_node, &host))

@@ -411,8 +411,30 @@ static void view_status(const struct node_flows *flows, struct node_view_buffer 
     view->problem_advice = trouble.advice;
 }
 
+static void add_internal_domain(struct problem_list *list, const struct api_port_view *view)
+{
+    const struct api_internal_view *internal = &view->internal;
+    char public_address[OS_ENDPOINT_TEXT], office_address[OS_ENDPOINT_TEXT];
+    os_address_text(view->addresses[0], public_address);
+    os_address_text(internal->office_address, office_address);
+    struct problem_internal_domain domain = {
+        .vm = problem_subject(&view->vm_id, sizeof(view->vm_id), view->vm),
+        .name = view->domain,
+        .node = view->node,
+        .public_address = public_address,
+        .office_address = office_address,
+        .caa = internal->caa,
+        .renewal = internal->renewal_problem,
+        .wrong_public = internal->public_dns == API_RECORD_WRONG,
+        .wrong_office = internal->office_dns == API_RECORD_WRONG,
+        .wrong_caa = internal->caa_dns == API_RECORD_WRONG};
+    problem_judge_internal_domain(list, &domain);
+}
+
 static void judge_port(void *context, const struct api_port_view *view)
 {
+    if (view->is_internal && view->node != NULL)
+        add_internal_domain(context, view);
     if (view->problem == NULL || view->vm[0] == '\0')
         return;
     struct problem_port port = {.vm = problem_subject(&view->vm_id, sizeof(view->vm_id), view->vm),

@@ -15,11 +15,25 @@ bool vm_publication_replaces(const struct ppn_publication *known,
            strcmp(known->domain, publication->domain) == 0;
 }
 
+/* An internal domain has one publication, and no public one beside it. */
+static void drop_superseded(struct ppn_vm_config *config, const struct ppn_publication *publication)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < config->publication_count; i++) {
+        const struct ppn_publication *known = &config->publications[i];
+        if (strcmp(known->domain, publication->domain) != 0 ||
+            !(ppn_publication_is_internal(known) || ppn_publication_is_internal(publication)))
+            config->publications[kept++] = *known;
+    }
+    config->publication_count = kept;
+}
+
 enum ppn_error vm_publish(struct vm_record *record, const struct ppn_publication *publication)
 {
     uint32_t at = 0;
     if (record->removing || record->status.state == PPN_VM_TRASHED)
         return PPN_ERROR_CONFLICT;
+    drop_superseded(&record->config, publication);
     while (at < record->config.publication_count &&
            !vm_publication_replaces(&record->config.publications[at], publication))
         at++;
@@ -36,8 +50,8 @@ enum ppn_error vm_unpublish(struct vm_record *record, const struct ppn_publicati
     uint32_t kept = 0;
     for (uint32_t i = 0; i < record->config.publication_count; i++) {
         const struct ppn_publication *known = &record->config.publications[i];
-        if (known->port != publication->port || known->udp != publication->udp ||
-            strcmp(known->domain, publication->domain) != 0)
+        if ((known->port != publication->port && known->domain[0] == '\0') ||
+            known->udp != publication->udp || strcmp(known->domain, publication->domain) != 0)
             record->config.publications[kept++] = *known;
     }
     if (kept == record->config.publication_count)

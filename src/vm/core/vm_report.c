@@ -64,6 +64,21 @@ static void parse_problem(const char *at, struct ppn_app_problem *problems)
     }
 }
 
+static void parse_https(const char *line, struct ppn_https_status *https)
+{
+    https->internal |= strcmp(line, "internal") == 0;
+    if (take_word(&line, "https "))
+        https->server = strcmp(line, "runner") == 0 ? PPN_HTTPS_RUNNER : PPN_HTTPS_APP;
+    else if (take_word(&line, "acme ") && ppn_acme_account_valid(line))
+        (void)ppn_text_copy(https->account, sizeof(https->account), line);
+}
+
+static bool https_differs(const struct ppn_https_status *a, const struct ppn_https_status *b)
+{
+    return a->server != b->server || a->internal != b->internal ||
+           strcmp(a->account, b->account) != 0;
+}
+
 /* Returns true if the line ends a report. */
 static bool parse_line(const char *line, struct vm_app_report *report)
 {
@@ -72,6 +87,7 @@ static bool parse_line(const char *line, struct vm_app_report *report)
         return false;
     }
     (void)vm_report_parse_usage(line, &report->usage);
+    parse_https(line, &report->https);
     report->sync |= strcmp(line, "sync") == 0;
     report->ok = strcmp(line, "app ok") == 0;
     return report->ok || strcmp(line, "app failed") == 0;
@@ -106,6 +122,7 @@ void vm_report_hear(struct vm_report *report, const struct vm_app_report *app, b
         heard->usage = app->usage;
     if (app->ok) /* a guest has no recipe before its first setup */
         heard->ignores_sync = !app->sync;
+    heard->https = app->https;
     memcpy(heard->problems, app->problems, sizeof(heard->problems));
     for (size_t i = 0; encrypted && i < PPN_APP_PROBLEMS_MAX; i++)
         memset(heard->problems[i].text, 0, sizeof(heard->problems[i].text));
@@ -137,6 +154,7 @@ bool vm_report_judge(struct vm_report *report, struct ppn_instant now, bool runs
     bool moved = usage_has_moved(shown->usage, next->usage, ppn_due(report->drift_at, now));
     bool differs = moved || shown->grows_live != next->grows_live ||
                    shown->ignores_sync != next->ignores_sync || shown->outbound != next->outbound ||
+                   https_differs(&shown->https, &next->https) ||
                    memcmp(&shown->lan, &next->lan, sizeof(next->lan)) != 0 ||
                    memcmp(shown->problems, next->problems, sizeof(next->problems)) != 0;
 

@@ -6,6 +6,9 @@
  *   usage USED TOTAL                  in bytes; an older runner has no such line
  *   problem CODE warning|error TEXT   the first PPN_APP_PROBLEMS_MAX count
  *   sync                              the recipe reads PPN_SYNC
+ *   https runner|app                  who serves its HTTPS
+ *   internal                          its last domain was internal
+ *   acme URL                          its account at the certificate authority
  *   app ok|failed                     ends the report, which replaces the one before
  *
  * Each change makes every member fetch and store the node's list of VMs. So:
@@ -32,6 +35,7 @@ enum {
 struct vm_app_report {
     bool ok, sync;
     struct ppn_disk_usage usage;
+    struct ppn_https_status https;
     struct ppn_app_problem problems[PPN_APP_PROBLEMS_MAX];
 };
 

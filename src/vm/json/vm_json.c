@@ -387,15 +387,20 @@ static const char *load_config(const json_t *object, struct ppn_vm_config *confi
     return wrong != NULL || ppn_demand_has_data_disks(&config->demand) ? wrong : "data_disks";
 }
 
-json_t *vm_config_to_json(const struct ppn_vm_config *config)
+#define INTERNAL_KEY "internal_domains"
+
+static json_t *config_json(const struct ppn_vm_config *config, const char *internal_key)
 {
     json_t *object = json_object();
     bool ok = vm_json_store(&ppn_vm_config_fields, config, object) &&
               json_object_set_new(object, "published", json_array()) == 0;
     for (uint32_t i = 0; ok && i < config->publication_count; i++) {
         const struct ppn_publication *port = &config->publications[i];
+        const char *key = ppn_publication_is_internal(port) ? internal_key : "published";
         json_t *each = json_object();
-        ok = json_array_append_new(json_object_get(object, "published"), each) == 0 &&
+        if (json_object_get(object, key) == NULL)
+            (void)json_object_set_new(object, key, json_array());
+        ok = json_array_append_new(json_object_get(object, key), each) == 0 &&
              vm_json_store(&port_fields, port, each) &&
              store_ip(each, "address", port->address, port->address_bits);
     }
@@ -407,9 +412,20 @@ json_t *vm_config_to_json(const struct ppn_vm_config *config)
     return NULL;
 }
 
+json_t *vm_config_to_json(const struct ppn_vm_config *config)
+{
+    return config_json(config, "published");
+}
+
+json_t *vm_config_to_backup_json(const struct ppn_vm_config *config)
+{
+    return config_json(config, INTERNAL_KEY);
+}
+
 static bool load_publications(const json_t *list, struct ppn_vm_config *config)
 {
-    if (!json_is_array(list) || json_array_size(list) > PPN_PUBLICATIONS_OF_VM_MAX)
+    if (!json_is_array(list) ||
+        json_array_size(list) > PPN_PUBLICATIONS_OF_VM_MAX - config->publication_count)
         return false;
     for (size_t i = 0; i < json_array_size(list); i++) {
         struct ppn_publication *port = &config->publications[config->publication_count++];
@@ -428,6 +444,9 @@ enum ppn_error vm_config_from_json(const json_t *object, struct ppn_vm_config *c
     const char *wrong = load_config(object, config);
     if (!load_publications(json_object_get(object, "published"), config) && wrong == NULL)
         wrong = "published";
+    const json_t *internal = json_object_get(object, INTERNAL_KEY);
+    if (internal != NULL && !load_publications(internal, config) && wrong == NULL)
+        wrong = INTERNAL_KEY;
     ppn_vm_config_resolved(config);
     config->demand.sealed = ppn_vm_lock_sealed(&config->lock);
     if (wrong != NULL)

@@ -11,6 +11,9 @@
 
 /* Returns the complete config with the keys of record.json, or NULL if memory runs out. */
 json_t *vm_config_to_json(const struct ppn_vm_config *config);
+/* The same for a backup. A restore publishes each domain in "published" by its name, so internal
+ * domains have a list of their own, which no restore can mistake for public ones. */
+json_t *vm_config_to_backup_json(const struct ppn_vm_config *config);
 
 /* Unknown keys are skipped. INVALID names the key that is missing or wrong. The publications get
  * the VM's id and addresses only from vm_config_bind. */

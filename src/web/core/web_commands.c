@@ -11,6 +11,7 @@
 #define IMAGE_FIELDS {"sha256", WEB_TEXT, "--sha256", false}, {"firmware", WEB_FIRMWARE, "--", false}
 #define APP_FIELDS                                                                                 \
     {"name", WEB_NAME, "--name", true}, {"domain", WEB_TEXT, "--domain", false},                   \
+    {"internal", WEB_FLAG, "--internal", false}, {"public", WEB_FLAG, "--public", false},          \
     {"node", WEB_NAME, "--node", false}, {"memory", WEB_TEXT, "--memory", false},                  \
     {"disk", WEB_TEXT, "--disk", false}, {"emulation", WEB_FLAG, "--allow-emulation", false},      \
     {"allow_rented", WEB_FLAG, "--allow-rented", false}, {"dry_run", WEB_FLAG, "--dry-run", false}

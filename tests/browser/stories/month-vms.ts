@@ -281,6 +281,16 @@ export const ports: Part = async (page) => {
   await field(page, "Domain").fill("https://Shop.example.com/");
   await field(page, "Listen on").selectOption("n1");
   await confirm(page, "Publish");
+  await button(page, "Copy the A record in the office’s router").waitFor();
+  await checkScreen(page, "internal-domain");
+  await button(page, "Unpublish port 443").click();
+  await confirm(page, "Unpublish");
+  await button(page, "Publish").click();
+  await choose(page, "A domain");
+  await field(page, "Domain").fill("shop.example.com");
+  await field(page, "Who can open it").selectOption("public");
+  await confirm(page, "Publish");
+  await page.getByText("Set these records at your DNS provider").waitFor();
   await page.getByRole("link", { name: "shop.example.com" }).waitFor();
   assert.deepEqual((await published()).sort(), [8080, "shop.example.com"]);
   await pressAndSee(page, "Copy the IPv4 address", "Copied");

@@ -331,6 +331,32 @@ Test(apply, ports_collide_and_block_by_the_rules_of_the_pool)
                   apply_port_blocks(domain, anywhere, false));
 }
 
+Test(apply, a_domain_stays_internal_until_the_file_says_otherwise)
+{
+    json_auto_t *internal =
+        json_pack("[{ss ss ss sb} {ss si si ss sb}]", "vm_id", "1", "domain", "a.test", "node",
+                  "n1", "internal", true, "vm_id", "1", "port", 443, "vm_port", 443, "protocol",
+                  "tcp", "lan_only", true);
+    json_auto_t *before = json_pack("[{ss ss ss sb}]", "vm_id", "1", "domain", "a.test", "node",
+                                    "n1", "internal", false);
+    json_auto_t *rollback = apply_ports_wanted(before, internal);
+    json_auto_t *publish = json_array(), *unpublish = json_array();
+
+    cr_assert(reads_vm("ports: [{domain: a.test}]"));
+    apply_ports_diff(file.vms[0].ports, internal, "1", publish, unpublish);
+    apply_ports_diff(rollback, internal, "1", publish, unpublish);
+    cr_expect_eq(json_array_size(publish) + json_array_size(unpublish), 0);
+
+    cr_assert(reads_vm("ports: [{domain: b.test}]"));
+    apply_ports_diff(file.vms[0].ports, internal, "1", publish, unpublish);
+    cr_expect(json_is_true(json_object_get(json_array_get(publish, 0), "internal")));
+
+    cr_assert(reads_vm("ports: [{domain: a.test, internal: false}]"));
+    apply_ports_diff(file.vms[0].ports, internal, "1", publish, unpublish);
+    cr_expect(json_is_false(json_object_get(json_array_get(publish, 1), "internal")));
+    cr_expect_not(reads_vm("ports: [{port: 80, internal: true}]"));
+}
+
 Test(apply, tags_form_a_sorted_set)
 {
     struct ppn_random dice = seeded(84);

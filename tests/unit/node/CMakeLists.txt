@@ -49,7 +49,7 @@ ppn_test(unit_moving SOURCES handover_test.c moving_test.c ../admission/fixture.
 foreach(replaced node_profile_by_id node_member_alive node_publication_each node_vm_each node_directory_listed)
     target_link_options(unit_moving PRIVATE LINKER:--wrap=${replaced})
 endforeach()
-target_sources(unit_node PRIVATE outlook_test.c takeover_test.c)
+target_sources(unit_node PRIVATE internal_domain_test.c outlook_test.c takeover_test.c)
 ppn_test(unit_rpc SOURCES rpc_test.c LINK ppn_node_api)
 foreach(replaced node_exchange_open node_exchange_send node_exchange_close)
     target_link_options(unit_rpc PRIVATE LINKER:--wrap=${replaced})

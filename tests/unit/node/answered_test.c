@@ -311,6 +311,25 @@ Test(answered, a_domain_has_one_vm_and_keeps_both_ports)
     end(&stage);
 }
 
+/* A machine that does not know internal domains may have stored the later, public one. */
+Test(answered, the_public_machine_reaches_only_the_challenge_port_of_an_internal_domain)
+{
+    static struct stage stage;
+    begin(&stage, SELF);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct ppn_publication *domain = list(&stage, SELF, 7);
+        domain->node = node_id(RENTED);
+        domain->port = domain->vm_port = PPN_PORT_HTTPS;
+        domain->signed_unix_ms = i;
+        (void)ppn_text_copy(domain->domain, sizeof(domain->domain), "shop.ppn"); /* never looked up */
+    }
+    ppn_publication_set_internal(&listed[0].publication);
+    update(&stage);
+    cr_assert_eq(answered_count, 1);
+    cr_expect(answered[0].vm_port == PPN_PORT_ACME && !ppn_address_is_zero(answered[0].from.ipv6));
+    end(&stage);
+}
+
 static void take_text(void *context, const struct ppn_publication *answer,
                       const struct ppn_failure *failure)
 {

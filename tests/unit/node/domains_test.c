@@ -8,7 +8,8 @@
 #include "lib/model/publication.h"
 
 static const struct node_domain domains[] = {
-    {"shop.example.com", {[10] = 0xff, 0xff, 198, 18, 1, 2}}, {"www.test", {0xfd, [15] = 3}}};
+    {"shop.example.com", {[10] = 0xff, 0xff, 198, 18, 1, 2}, false},
+    {"www.test", {0xfd, [15] = 3}, false}};
 
 static char *text;
 static size_t size;

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "lib/model/publication.h"
-#include "node/pool/pool.h"
 #include "lib/os/os_stream.h"
 #include "lib/os/os_supervisor.h"
+#include "node/pool/pool.h"
 
 static struct node_pool pool;
 static struct os_supervisor_config proxy;
@@ -198,7 +198,8 @@ Test(proxy, without_port_443_port_80_is_free_for_others)
 /* As a member can, whose VM has a domain. */
 Test(proxy, who_changes_a_domain_all_the_time_holds_back_no_other)
 {
-    static const struct node_domain list[] = {{"shop.test", {0xfd, 1}}, {"www.test", {0xfd, 2}}};
+    static const struct node_domain list[] = {{"shop.test", {0xfd, 1}, false},
+                                              {"www.test", {0xfd, 2}, false}};
     const int64_t tick = ppn_ms(100).ns;
     uint32_t started = 0;
     begin();

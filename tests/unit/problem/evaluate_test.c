@@ -962,6 +962,25 @@ Test(evaluate, kvm_and_power_of_this_machine)
     RAISED("kvm-testing");
 }
 
+Test(evaluate, an_internal_domain_names_what_is_missing)
+{
+    struct problem_internal_domain domain = {.name = "a.test",
+                                             .node = "cloud",
+                                             .public_address = "192.0.2.1",
+                                             .office_address = "10.0.0.200",
+                                             .caa = "0 issue \"x\""};
+    problem_judge_internal_domain(&list, &domain);
+    cr_expect_eq(list.count, 0);
+
+    domain.wrong_public = domain.wrong_office = domain.wrong_caa = true;
+    domain.renewal = "it is off";
+    problem_judge_internal_domain(&list, &domain);
+    cr_expect_not_null(strstr(WORDS(RAISED("domain-address"), FIX), "192.0.2.1"));
+    cr_expect_not_null(strstr(WORDS(RAISED("domain-office"), FIX), "a.test to 10.0.0.200"));
+    cr_expect_not_null(strstr(WORDS(RAISED("domain-caa"), FIX), domain.caa));
+    cr_expect_not_null(strstr(WORDS(RAISED("domain-renewal"), TEXT), domain.renewal));
+}
+
 Test(evaluate, what_ppn_doctor_checks_too)
 {
     struct host_prerequisites found = {

@@ -464,7 +464,7 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
         vm_config_from_json(json_object_get(manifest, "config"), &config, NULL) != PPN_OK)
         return false;
     if (node_backup_validate_config(backup->backups->flows, &backup->listed, &config) &&
-        json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
+        json_object_set_new(manifest, "config", vm_config_to_backup_json(&config)) != 0)
         return false;
     backup->made.format = (uint32_t)vm_manifest_version(&config);
     if (vm_manifest_contradiction(backup->made.format, &config) != NULL)

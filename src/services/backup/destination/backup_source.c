@@ -259,7 +259,7 @@ static void on_taken(void *context, const struct vm_increment *increment,
             "{s:s, s:s, s:{s:I, s:b, s:b, s:b, s:o}}", "state", "ready", "point", point, "manifest",
             "disk_bytes", (json_int_t)increment->disk_bytes, "frozen", increment->frozen, "stopped",
             info.status.state == PPN_VM_STOPPED, "no_cloud_init", info.status.no_cloud_init,
-            "config", vm_config_to_json(&info.config));
+            "config", vm_config_to_backup_json(&info.config));
         if (increment->outcome == VM_INCREMENT_TAKEN) {
             add_pack(round, increment->pack_path);
             add_stream(round);

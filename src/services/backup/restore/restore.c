@@ -69,12 +69,10 @@ void node_restore_order(const struct vm_manifest *manifest, const struct restic_
     (void)ppn_text_copy(order->repo, sizeof(order->repo), repo->location.text);
     (void)ppn_text_copy(order->backup, sizeof(order->backup), backup);
     for (uint32_t i = 0; i < config->publication_count && size < sizeof(order->ports); i++) {
-        const struct ppn_publication *port = &config->publications[i];
-        char text[sizeof("65535:65535/tcp")];
-        (void)snprintf(text, sizeof(text), "%u:%u/%s", port->port, port->vm_port,
-                       port->udp ? "udp" : "tcp");
+        char text[PPN_PUBLICATION_TEXT];
+        ppn_publication_text(&config->publications[i], text);
         size += (size_t)snprintf(order->ports + size, sizeof(order->ports) - size, "%s%s",
-                                 i > 0 ? " " : "", port->domain[0] != '\0' ? port->domain : text);
+                                 i > 0 ? " " : "", text);
     }
     vm_config_of_copy(config);
     /* The permission to use rented machines is never restored, because a thief could have added it

@@ -55,17 +55,15 @@ static void add_port(void *context, const struct ppn_publication *port, const st
 {
     const struct inventory *inventory = context;
     const struct node_pool *pool = inventory->flows->pool;
-    char id[PPN_UUID_TEXT], mapping[sizeof("65535:65535/tcp")];
+    char id[PPN_UUID_TEXT], text[PPN_PUBLICATION_TEXT];
     struct node_member listener;
     if (!node_member_operates(pool, &port->signer))
         return;
 
     ppn_request_id_text(&port->vm, id);
-    (void)snprintf(mapping, sizeof(mapping), "%u:%u/%s", port->port, port->vm_port,
-                   port->udp ? "udp" : "tcp");
+    ppn_publication_text(port, text);
     (void)ppn_json_put(
-        json_object_get(ppn_json_item(inventory->vms, "id", id), "ports"),
-        port->domain[0] != '\0' ? port->domain : mapping,
+        json_object_get(ppn_json_item(inventory->vms, "id", id), "ports"), text,
         json_string(node_member_now(pool, &port->node, &listener) ? listener.name : ""));
 }
 

@@ -179,18 +179,19 @@ static void add_users(const struct plan *plan, const struct match *vm)
     }
 }
 
-/* `text` is a domain, or a port such as 8080:80/tcp. `node` is the machine that listened for it, or
- * "". */
+/* `text` is from ppn_publication_text. `node` is the machine that listened for it, or "". */
 static void add_publication(const struct plan *plan, const struct match *vm, const char *text,
                             const char *node)
 {
     struct input_port port;
     bool is_port = input_published_port(input_string(text), &port);
-    char name[2 * PPN_DOMAIN_MAX];
+    char name[2 * PPN_DOMAIN_MAX], internal[PPN_DOMAIN_MAX + 1];
+    bool is_internal = ppn_internal_domain_parse(text, internal);
+    const char *domain = is_internal ? internal : text;
     (void)snprintf(name, sizeof(name), "%s:%s", vm->name, text);
 
     json_t *item =
-        is_port ? plan_add(plan, "port", "Port", name) : plan_add(plan, "domain", "Domain", text);
+        is_port ? plan_add(plan, "port", "Port", name) : plan_add(plan, "domain", "Domain", domain);
     if (json_object_get(json_object_get(vm->current, "ports"), text) != NULL)
         return;
 
@@ -199,14 +200,20 @@ static void add_publication(const struct plan *plan, const struct match *vm, con
         plan->confirmed && ppn_json_has(json_object_get(plan->current, "machines"), node);
     json_t *body = is_port ? json_pack("{si si ss}", "port", port.port, "vm_port", port.vm_port,
                                        "protocol", port.udp ? "udp" : "tcp")
-                           : json_pack("{ss}", "domain", text);
+                           : json_pack("{ss}", "domain", domain);
+    if (is_internal)
+        (void)ppn_json_put(body, "internal", json_true());
     if (same_node)
         (void)ppn_json_put(body, "node", json_string(node));
     plan_ready(plan, item,
                json_pack("[o]", plan_call("POST", body, "/v1/vms/%s/ports",
                                           ppn_json_text(vm->current, "id"))));
 
-    if (!is_port)
+    if (is_internal)
+        plan_note(item, PPN_NEXT(LIST_PUBLISHED),
+                  "It leads to %s, and stays internal. Its DNS records may change; see {next}.",
+                  vm->name);
+    else if (!is_port)
         plan_note(item, PLAN_NO_ADVICE,
                   "It leads to %s. Update its DNS record if your public address has changed.",
                   vm->name);

@@ -64,6 +64,8 @@ enum https_request https_request_read(struct ppn_slice bytes, struct https_body 
         return HTTPS_REQUEST_PEOPLE;
     if (ppn_text_after(text, "GET /sync ") != NULL)
         return HTTPS_REQUEST_SYNC;
+    if (ppn_text_after(text, "GET /domains ") != NULL)
+        return HTTPS_REQUEST_DOMAINS;
     body->counter_count = 0;
     if (ppn_text_after(text, "GET /counters ") != NULL)
         return HTTPS_REQUEST_COUNTERS;

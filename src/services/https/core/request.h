@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads what a guest sends to its gateway: "GET /people", "GET /sync", "GET /counters",
- * "POST /counters" with lines "NAME VALUE" and then the line "end", "GET /certificate" for the
- * script that requests a certificate, or "POST /certificate" with a P-256 public key in PEM.
+/* Reads what a guest sends to its gateway: "GET /people", "GET /sync", "GET /domains",
+ * "GET /counters", "POST /counters" with lines "NAME VALUE" and then the line "end",
+ * "GET /certificate" for the script that requests a certificate, or "POST /certificate" with a
+ * P-256 public key in PEM.
  *
  * A request has no field for a name, so a guest cannot ask for another guest's certificate. The key
  * and the header "PPN-Teams: yes" are only compared with their fixed forms, and other headers are
@@ -38,6 +39,7 @@ enum https_request {
     HTTPS_REQUEST_SCRIPT,
     HTTPS_REQUEST_PEOPLE,
     HTTPS_REQUEST_SYNC,
+    HTTPS_REQUEST_DOMAINS,
     HTTPS_REQUEST_COUNTERS,   /* `counters` are those to raise, and a GET has none */
     HTTPS_REQUEST_CERTIFICATE /* `key` is a SubjectPublicKeyInfo in DER */
 };

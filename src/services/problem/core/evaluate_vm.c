@@ -494,6 +494,20 @@ void problem_evaluate_vm_names(struct problem_list *list, struct problem_vm_name
     }
 }
 
+void problem_judge_internal_domain(struct problem_list *list,
+                                   const struct problem_internal_domain *domain)
+{
+    const struct problem_subject *vm = &domain->vm;
+    if (domain->renewal != NULL)
+        PROBLEM_ADD(list, INTERNAL_RENEWAL, vm, domain->name, domain->renewal);
+    if (domain->wrong_public)
+        PROBLEM_ADD(list, INTERNAL_ADDRESS, vm, domain->name, domain->node, domain->public_address);
+    if (domain->wrong_caa)
+        PROBLEM_ADD(list, INTERNAL_CAA, vm, domain->name, domain->node, domain->caa);
+    if (domain->wrong_office)
+        PROBLEM_ADD(list, INTERNAL_OFFICE, vm, domain->name, domain->office_address);
+}
+
 void problem_judge_port(struct problem_list *list, const struct problem_port *port)
 {
     char number[sizeof("65535/udp")], mapping[sizeof("65535:65535/udp")];

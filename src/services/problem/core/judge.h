@@ -203,6 +203,16 @@ struct problem_port {
     const char *withheld_by; /* the machine that would serve it behind a known router, or NULL */
 };
 
+struct problem_internal_domain {
+    struct problem_subject vm;
+    const char *name, *node, *public_address, *office_address;
+    const char *caa;     /* the record that it needs, or "" if that is not known */
+    const char *renewal; /* why it cannot get a certificate, or NULL */
+    bool wrong_public, wrong_office, wrong_caa;
+};
+
+void problem_judge_internal_domain(struct problem_list *list,
+                                   const struct problem_internal_domain *domain);
 void problem_judge_port(struct problem_list *list, const struct problem_port *port);
 
 /* ---- this machine ---- */

@@ -9,6 +9,7 @@ from model import MIB, NODES, SETTINGS, has_firewall, new_vm, nothing, only_save
 from waiting import need, until
 
 VMS_MAX = 3
+PORTS_MAX = 8  # of one VM
 TRASH_MAX = 3  # PPN may delete older ones automatically
 RULES = ["10.99.0.8:9100", "10.99.7.0/24"]  # in the order in which the API lists them
 
@@ -226,6 +227,34 @@ def unpublish(draw):
     name, vm = draw.vm(lambda vm: vm.ports, "publish")
     port = min(vm.ports)
     return Command(f"unpublish {name} {port}", lambda world: world.vms[name].ports.remove(port), [name])
+
+
+@action("publish", "unpublish", weight=0.3, feature="encryption", alone=True, slow=True)
+def internal_domain(draw):
+    """The domain stays internal when each machine repeats the command without the option. Its port in the office needs
+    the real mesh, which the runs with encryption have."""
+    name, _ = draw.vm(lambda vm: len(vm.ports) <= PORTS_MAX - 2)
+    public, domain = draw.node(name), f"{draw.name('app')}.test"
+
+    def is_listed_as_internal(game, node):
+        found = [one["internal"] for one in game.lab.get(node, "ports")["ports"] if one["domain"] == domain]
+        need(found == [True], f"for {domain}, {node} lists internal={found}")
+
+    def play(game):
+        for node in NODES:
+            (game.lab.folder / "nodes" / node / "resolv.conf").write_text("nameserver 127.0.0.1\n")
+        game.must("n1", f"publish {name} --domain {domain} --internal --on {public}")
+        for node in NODES:
+            until(lambda node=node: is_listed_as_internal(game, node))
+            game.must(node, f"publish {name} --domain {domain}")
+            is_listed_as_internal(game, node)
+        for what in (domain, 443):
+            game.must("n1", f"unpublish {name} {what}")
+        game.conclude([])
+
+    if draw.game.is_troubled():
+        raise Needs
+    return Event(f"{name} has the internal domain {domain} for a while", play)
 
 
 @action("encrypt", feature="encryption", slow=True)

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { command, commandWithNotes, toError } from "../../api/client.ts";
-import type { Vm } from "../../api/schema.ts";
+import type { Answer, Vm } from "../../api/schema.ts";
 import { GIB } from "../../lib/format.ts";
 import { go, href } from "../../lib/route.ts";
 import { hasKvm, runsVms } from "../../lib/states.ts";
-import { useAction, useLoad } from "../../store/hooks.ts";
+import { useAction, useGet, useLoad } from "../../store/hooks.ts";
 import { usePool } from "../../store/live.ts";
 import {
   Button,
@@ -23,6 +23,7 @@ import {
 } from "../../ui/index.ts";
 import type { Step } from "../shared/AddImage.tsx";
 import { AllowRented } from "../shared/AllowRented.tsx";
+import { Audience } from "../shared/Audience.tsx";
 import { FOLDERS_RECIPE } from "../shared/apps.ts";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks.ts";
 import { freeName, isName, nameAdvice } from "../shared/names.ts";
@@ -97,6 +98,8 @@ function ComposeFields({ isNew, bind }: { isNew: boolean; bind: Fields["bind"] }
 
 function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe; vm: Vm | undefined; fields: Fields }) {
   const { machines } = usePool();
+  const ports = useGet<Answer<"ports">>(vm ? "/v1/ports" : null).data?.ports;
+  const hasDomain = ports?.some((port) => port.vm_id === vm?.id && port.domain !== "") ?? false;
   const size = (now: number | undefined, least: number) =>
     now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20";
   return (
@@ -116,10 +119,16 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
         <TextField
           label="Domain"
           placeholder={vm ? "Unchanged" : "www.example.com"}
-          hint="Optional. Setting a domain makes the app reachable by anyone on the internet."
-          {...bind("domain")}
+          hint="Optional. A name in a domain that you own gives the app a certificate that every browser trusts."
+          value={form.domain}
+          onInput={(domain) => {
+            set("domain")(domain);
+            // A first domain is public unless the request says otherwise, so the form never leaves that open.
+            if (!hasDomain && !form.audience) set("audience")("internal");
+          }}
         />
       )}
+      {form.domain.trim() !== "" && <Audience value={form.audience} mayKeep={hasDomain} onChange={set("audience")} />}
       <div class="fields">
         <TextField
           label="Memory (GiB)"

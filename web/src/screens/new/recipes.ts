@@ -23,6 +23,8 @@ export interface Recipe {
 export interface AppForm {
   name: string;
   domain: string;
+  /** "internal", "public", or "" to leave the VM's domains as they are. */
+  audience: string;
   node: string;
   emulation: boolean;
   allowRented: boolean;
@@ -39,6 +41,7 @@ export interface AppForm {
 export const DEFAULT_APP_FORM: AppForm = {
   name: "",
   domain: "",
+  audience: "",
   node: "",
   emulation: false,
   allowRented: false,
@@ -64,6 +67,7 @@ export function upCommand(recipe: Recipe, form: AppForm): [name: string, fields:
   const shared = {
     name: checkedName(form.name),
     domain,
+    ...(domain && form.audience && { [form.audience]: true }),
     node: form.node,
     emulation: form.emulation,
     ...(form.allowRented && { allow_rented: true }),

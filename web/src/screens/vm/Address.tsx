@@ -6,8 +6,10 @@ import { usePool } from "../../store/live.ts";
 import { useMay } from "../../store/session.ts";
 import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui/index.ts";
 import { lanFault, officeHosts } from "../app/office.ts";
+import { Audience } from "../shared/Audience.tsx";
 import { machineOptions, useForm } from "../shared/hooks.ts";
 import { Opens } from "../shared/Opens.tsx";
+import { InternalDomain } from "./InternalDomain.tsx";
 import { Password } from "./Password.tsx";
 import type { VmDialog } from "./Power.tsx";
 import { isOutOfReach, portEndpoints } from "./words.ts";
@@ -23,10 +25,34 @@ function freePort(ports: Port[]): string {
   return String(free);
 }
 
+type PublishForm = Record<"kind" | "port" | "inside" | "protocol" | "domain" | "node" | "audience", string>;
+
+function PortFields({ form, set, bind }: ReturnType<typeof useForm<PublishForm>>) {
+  const number = { type: "number", min: 1, max: 65535, required: true } as const;
+  return (
+    <div class="fields">
+      <TextField label="External port" {...number} {...bind("port")} />
+      <TextField label="Port in the VM" {...number} {...bind("inside")} />
+      <Select
+        label="Protocol"
+        value={form.protocol}
+        options={[
+          ["tcp", "TCP"],
+          ["udp", "UDP"],
+        ]}
+        onChange={set("protocol")}
+      />
+    </div>
+  );
+}
+
 function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onDone: () => void }) {
-  const { form, set, bind } = useForm({ kind: "port", port: freePort(ports), inside: "80", protocol: "tcp", domain: "", node: "" });
+  const audience = ports.some((port) => port.domain && !port.internal) ? "public" : "internal";
+  const initial: PublishForm = { kind: "port", port: freePort(ports), inside: "80", protocol: "tcp", domain: "", node: "", audience };
+  const { form, set, bind } = useForm(initial);
   const { machines } = usePool();
   const isPort = form.kind === "port";
+  const internal = !isPort && form.audience === "internal";
   // The daemon refuses to redirect a port. Submitting the same values again confirms it.
   const [refused, setRefused] = useState<typeof form>();
   const replace = refused === form;
@@ -35,7 +61,7 @@ function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onD
       .trim()
       .toLowerCase()
       .replace(/^https?:\/\/|\/$/g, "");
-    const what = isPort ? { port: Number(form.port), vm_port: Number(form.inside), protocol: form.protocol } : { domain };
+    const what = isPort ? { port: Number(form.port), vm_port: Number(form.inside), protocol: form.protocol } : { domain, internal };
     try {
       await request("POST", path`/v1/vms/${vm.id}/ports`, { ...what, node: form.node || undefined, ...(replace && { replace }) });
     } catch (thrown) {
@@ -46,7 +72,6 @@ function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onD
     onDone();
     return undefined;
   };
-  const number = { type: "number", min: 1, max: 65535, required: true } as const;
   const who = !isPort ? "Anyone on the internet" : form.node ? `Anyone who can reach ${form.node}` : "Anyone on your office network";
   return (
     <FormDialog
@@ -58,21 +83,12 @@ function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onD
     >
       <Choices label="What to publish" value={form.kind} options={KINDS} onChange={set("kind")} />
       {isPort ? (
-        <div class="fields">
-          <TextField label="External port" {...number} {...bind("port")} />
-          <TextField label="Port in the VM" {...number} {...bind("inside")} />
-          <Select
-            label="Protocol"
-            value={form.protocol}
-            options={[
-              ["tcp", "TCP"],
-              ["udp", "UDP"],
-            ]}
-            onChange={set("protocol")}
-          />
-        </div>
+        <PortFields form={form} set={set} bind={bind} />
       ) : (
-        <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />
+        <>
+          <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />
+          <Audience value={form.audience} mayKeep={false} onChange={set("audience")} />
+        </>
       )}
       <Select
         label="Listen on"
@@ -81,7 +97,9 @@ function Publish({ vm, ports, onDone, onClose }: VmDialog & { ports: Port[]; onD
         onChange={set("node")}
       />
       <Note tone="warn">
-        {who} will be able to connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} on {vm.name}.
+        {internal
+          ? `Anyone on your office network will be able to connect to port 443 on ${vm.name}. The public machine only forwards the challenges for its certificate.`
+          : `${who} will be able to connect to ${isPort ? `port ${form.inside}` : "ports 80 and 443"} on ${vm.name}.`}
       </Note>
       {replace && (
         <Note tone="warn">
@@ -126,9 +144,10 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
             </strong>
           </div>
         ))}
+        {port.internal && <InternalDomain port={port} />}
         <span class="hint">
           {port.domain
-            ? records && `Set these records at your DNS provider: ${records}`
+            ? !port.internal && records && `Set these records at your DNS provider: ${records}`
             : `Forwards to port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", from the office network only" : ""}`}
         </span>
         {port.protocol === "tcp" && port.port === 445 && (

@@ -178,6 +178,40 @@ export function targetLimitation(name: string | undefined, machines: readonly Ma
     : undefined;
 }
 
+const RECORD_STATES = { ok: "Set.", wrong: "Not set yet.", unchecked: "Not checked." };
+
+export interface DnsRecord {
+  label: string;
+  /** Empty while it is unknown. */
+  value: string;
+  state: string;
+}
+
+/** The records that an internal domain needs: those at the DNS provider, and then the one in the office. */
+export function internalRecords({ addresses, setup }: Port): DnsRecord[] {
+  if (!setup) return [];
+  const noAccount = setup.awaits_account
+    ? "Waiting for the app’s account at Let’s Encrypt."
+    : "It must name the ACME account of the VM’s web server, which answers challenges on port 402.";
+  return [
+    ...addresses.map((value) => ({
+      label: `${value.includes(":") ? "AAAA" : "A"} record at your DNS provider`,
+      value,
+      state: RECORD_STATES[setup.public_dns],
+    })),
+    {
+      label: "CAA record at your DNS provider",
+      value: setup.caa,
+      state: setup.caa || setup.caa_dns === "ok" ? RECORD_STATES[setup.caa_dns] : noAccount,
+    },
+    {
+      label: "A record in the office’s router",
+      value: setup.office_address,
+      state: setup.office_address ? RECORD_STATES[setup.office_dns] : "The VM has no address in the office.",
+    },
+  ];
+}
+
 /** The addresses of a published port. An address becomes a link only if it is well formed and the VM's port is a common web port. */
 export function portEndpoints(port: Port): { text: string; link?: string }[] {
   const endpoint = (text: string, scheme: string | undefined) =>

@@ -4,6 +4,7 @@ import type { Texts } from "../text.ts";
 const MOVE_INSTEAD = "If that does not help, move the VM to another machine.";
 const DETACH = "If you no longer need the device, detach it.";
 const DNS_RECORDS = "[To see the records that you need, run `ppn publish {name} --domain {domain} --on {node}` in a terminal.]";
+const RECORDS_ON_PAGE = "The VM’s page lists all the records that the domain needs.";
 const KEEP_BOTH = "To keep both VMs, clone this one. The clone gets new addresses.";
 
 export const VMS: Texts = {
@@ -220,11 +221,35 @@ export const VMS: Texts = {
     title: "{domain} points to another address",
     says: "At your DNS provider, make its records point only to {node}, so that visitors reach {name}.",
     more: DNS_RECORDS,
+    cases: [
+      {
+        when: { severity: "warning" },
+        says: "At your DNS provider, make its records point only to {node}[ ({address})], or {name} cannot get a certificate.",
+        more: RECORDS_ON_PAGE,
+      },
+    ],
   },
   "domain-caa": {
     title: "{domain} has no CAA record",
     says: "Add one that names your account, or the provider of {node} could get a certificate for the domain and read visitors’ traffic.",
     more: DNS_RECORDS,
+    cases: [
+      {
+        when: { severity: "warning" },
+        title: "{domain} needs a CAA record",
+        says: "Add it at your DNS provider, or the provider of {node} could get a certificate for the domain.",
+        more: `[Its value is \`{record}\`. ]${RECORDS_ON_PAGE}`,
+      },
+    ],
+  },
+  "domain-office": {
+    title: "Office PCs cannot open {domain}",
+    says: "In your router or the office’s DNS server, add an entry for this name[ with the address {address}].",
+    more: RECORDS_ON_PAGE,
+  },
+  "domain-renewal": {
+    title: "{domain} cannot get a new certificate",
+    says: "Browsers will refuse to open {name} once its certificate expires.",
   },
   "usb-missing": {
     title: "{name} is missing a USB device",
