@@ -57,6 +57,15 @@ bool pcs_lan_is_pool_address(const struct pcs_lan *lan, uint32_t address)
                             (struct ppn_outbound_rule){.address = address, .bits = 32});
 }
 
+bool pcs_lan_is_router(const struct pcs_lan *lan, uint32_t address,
+                       const uint8_t mac[static PPN_MAC_SIZE])
+{
+    const uint32_t router = os_net_lan().router;
+    uint8_t routers_mac[PPN_MAC_SIZE];
+    return address == router || (router != 0 && pcs_lan_ask(lan, router, routers_mac) &&
+                                 memcmp(mac, routers_mac, sizeof(routers_mac)) == 0);
+}
+
 bool pcs_lan_ask(const struct pcs_lan *lan, uint32_t address, uint8_t mac[static PPN_MAC_SIZE])
 {
     uint8_t mapped[16];

@@ -25,6 +25,9 @@ void pcs_lan_read(const struct node_flows *flows, struct pcs_lan *lan);
 bool pcs_lan_has(const struct pcs_lan *lan, uint32_t address);
 /* Whether a machine, a VM, a published port or the VPN has the address. */
 bool pcs_lan_is_pool_address(const struct pcs_lan *lan, uint32_t address);
+/* Whether the router has the address, or is the one that answers for it with `mac`. */
+bool pcs_lan_is_router(const struct pcs_lan *lan, uint32_t address,
+                       const uint8_t mac[static PPN_MAC_SIZE]);
 /* Gets the MAC address that answers for an address. It also makes the kernel ask, so a later call
  * may succeed, and an outdated answer lasts for less than a minute. */
 bool pcs_lan_ask(const struct pcs_lan *lan, uint32_t address, uint8_t mac[static PPN_MAC_SIZE]);

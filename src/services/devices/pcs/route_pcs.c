@@ -222,6 +222,9 @@ static enum ppn_error identify(const struct node_flows *flows, struct pc *pc,
                         "nothing answers at %s on the network of %s; switch the PC on, and check "
                         "its address",
                         address, machine);
+    if (pcs_lan_is_router(&lan, pc->address, pc->mac))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "your router answers at %s; enter the address of a PC", address);
     return PPN_OK;
 }
 
