@@ -393,7 +393,7 @@ static void only_on(uint32_t a, uint32_t b)
         machines[i].off = i != a && i != b;
 }
 
-#define MERGED "{\"name\":\"Anna\",\"vms\":[],\"operate\":[],\"teams\":[]}"
+#define MERGED "{\"name\":\"Anna\",\"vms\":[],\"operate\":[],\"pcs\":[],\"teams\":[]}"
 
 Test(shared, a_rented_machine_carries_a_change_between_machines_that_are_never_on_together)
 {
