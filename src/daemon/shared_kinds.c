@@ -95,6 +95,7 @@ const struct shared_kind node_shared_kinds[] = {
     {PCS_SEEN_PREFIX, &automatic},
     {"rotation/", &automatic},
     {"upgrade/", &automatic},
+    {"vpn/proven/", &automatic},
     {"vpn/server", &automatic},
     {"vpn/unlocked", &automatic},
     {}};

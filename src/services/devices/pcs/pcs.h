@@ -10,7 +10,7 @@
  *
  * Many LANs have the same addresses, and a router may give an address to another device. So a PC is
  * recognised by its MAC address, which is recorded when the owner enters its address. The router's MAC
- * address would serve less well, and must not be stored (docs/internals/routers.md).
+ * address must not be stored (docs/internals/routers.md), so the router cannot be a PC.
  *
  * Invariants:
  *   1. Only a trusted machine behind a known router forwards, and only while the recorded MAC address
@@ -22,7 +22,7 @@
  *   event or failure                        result
  *   a grant, a port or the PC is removed    open connections are reset at their next packet
  *   the VPN moves to another machine        open connections end, and new ones work there
- *   the VPN's server is at another site     it gives way to a machine that has found a PC
+ *   the VPN's server is at another site     it gives way to a machine that has found a PC and can serve
  *   the router is replaced                  nothing changes, once the pool knows the new router
  *   another device gets the address         nothing is forwarded, and a problem is raised
  *   ppn-node is stopped                     the rules expire (PCS_LEASE_S)

@@ -131,16 +131,25 @@ bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *conf
     return node_lan_in(&config->lan, &profile, placed ? &server : &profile);
 }
 
+void vpn_proven_setting(const struct ppn_node_id *member, char name[static VPN_PROVEN_SETTING])
+{
+    memcpy(name, VPN_PROVEN_PREFIX, sizeof(VPN_PROVEN_PREFIX));
+    ppn_hex(member->bytes, sizeof(member->bytes), name + strlen(VPN_PROVEN_PREFIX));
+}
+
 static struct vpn_candidate candidate_of(const struct node_flows *flows,
                                          const struct vpn_config *config,
                                          const struct ppn_node_id *member)
 {
     const struct node_pool *pool = flows->pool;
+    char proven[VPN_PROVEN_SETTING];
+    vpn_proven_setting(member, proven);
     return (struct vpn_candidate){.available = node_member_alive(pool, member) &&
                                                vpn_relay_may_serve(pool, config, member),
                                   .is_server = ppn_node_id_equal(&pool->vpn_server, member),
                                   .in_office = is_in_office(pool, config, member),
-                                  .has_pcs = pcs_found_by(flows, member)};
+                                  .has_pcs = pcs_found_by(flows, member),
+                                  .proven = node_shared_get(flows->shared, proven) != NULL};
 }
 
 bool vpn_relay_should_bind(const struct node_flows *flows, const struct vpn_config *config)

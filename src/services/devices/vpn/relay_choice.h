@@ -32,6 +32,10 @@ bool vpn_relay_is_eligible(const struct node_pool *pool, const struct vpn_config
 /* Whether the member could be the server, according to its latest profile. */
 bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *config,
                    const struct ppn_node_id *member);
+/* A member has this private setting while it is `proven` (see struct vpn_candidate). */
+#define VPN_PROVEN_PREFIX "vpn/proven/"
+enum { VPN_PROVEN_SETTING = sizeof(VPN_PROVEN_PREFIX) + 2 * (size_t)PPN_ID_SIZE };
+void vpn_proven_setting(const struct ppn_node_id *member, char name[static VPN_PROVEN_SETTING]);
 /* Whether this member should bind at the relay now. */
 bool vpn_relay_should_bind(const struct node_flows *flows, const struct vpn_config *config);
 

@@ -30,6 +30,14 @@ static void follow_address(struct vpn_bind *bind)
         bind->relay.list[0] = current;
 }
 
+static void set_answered(struct vpn_bind *bind, bool answered)
+{
+    if (bind->answered == answered)
+        return;
+    bind->answered = answered;
+    bind->changed(bind->context);
+}
+
 /* Sends the next bind request. The same timer renews a granted bind and retries an unanswered one.
  * After TRIES_PER_ENDPOINT requests without an answer, or a failed send, it tries the next
  * endpoint. */
@@ -58,8 +66,10 @@ static void renew(void *context)
     if (error != PPN_OK || bind->unanswered % TRIES_PER_ENDPOINT == 0)
         bind->endpoint++;
 
-    if (bind->unanswered == UNANSWERED_MAX)
+    if (bind->unanswered == UNANSWERED_MAX) {
+        set_answered(bind, false);
         node_tell_alarms(pool);
+    }
     os_timer_after(&bind->renew, ppn_seconds(RELAY_VPN_RENEW_S));
 }
 
@@ -86,13 +96,15 @@ static void on_answer(void *context, const struct ppn_endpoint *from, struct ppn
     bind->granted = answer.kind == WIRE_PATH_BOUND;
     bind->nonce = os_random_u64();
     bind->unanswered = 0;
+    set_answered(bind, true);
     if (recovered)
         node_tell_alarms(bind->flows->pool);
 }
 
-void vpn_bind_init(struct vpn_bind *bind, const struct node_flows *flows)
+void vpn_bind_init(struct vpn_bind *bind, const struct node_flows *flows, os_fn *changed,
+                   void *context)
 {
-    *bind = (struct vpn_bind){.flows = flows};
+    *bind = (struct vpn_bind){.flows = flows, .changed = changed, .context = context};
     os_timer_init(&bind->renew, flows->pool->loop, renew, bind);
 }
 
@@ -131,7 +143,12 @@ void vpn_bind_stop(struct vpn_bind *bind)
 
     bind->socket = NULL;
     bind->endpoint = bind->unanswered = 0;
-    bind->granted = false;
+    bind->granted = bind->answered = false;
+}
+
+bool vpn_bind_is_answered(const struct vpn_bind *bind)
+{
+    return bind->answered;
 }
 
 bool vpn_bind_is_granted(const struct vpn_bind *bind)

@@ -16,6 +16,7 @@
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
 #include "node/reach/lan_address.h"
+#include "services/devices/pcs/sightings.h"
 #include "services/devices/vpn/last_seen.h"
 #include "services/devices/vpn/link.h"
 #include "services/devices/vpn/rules.h"
@@ -45,6 +46,7 @@ struct node_vpn {
     struct node_lan_addresses held; /* the floating address, on the server and on a candidate */
     struct vpn_bind bind;
     bool claiming;
+    bool proving; /* the setting of vpn_proven_setting is being stored */
 
     struct os_timer poll_devices; /* armed while the pool has devices */
 };
@@ -232,6 +234,36 @@ static bool keep_bind(struct node_vpn *vpn, const struct vpn_config *config)
     return wanted;
 }
 
+static void on_proved(void *context, const struct ppn_failure *failure)
+{
+    struct node_vpn *vpn = context;
+    vpn->proving = false;
+    if (failure != NULL)
+        ppn_log(PPN_LOG_WARN, "vpn", "text=\"it cannot tell the others whether it can serve: %s\"",
+                failure->text);
+}
+
+/* Only a machine that is ready binds, so an answer of the relay shows that it can serve. The next
+ * update repeats a write that has failed. */
+static void keep_proof(struct node_vpn *vpn)
+{
+    const struct node_flows *flows = vpn->flows;
+    const struct ppn_node_id *self = &flows->pool->identity.id;
+    const bool proven = vpn_bind_is_answered(&vpn->bind) && pcs_found_by(flows, self);
+    char name[VPN_PROVEN_SETTING];
+    struct ppn_failure failure;
+    vpn_proven_setting(self, name);
+    if (vpn->proving || proven == (node_shared_get(flows->shared, name) != NULL) ||
+        !node_shared_trusted(flows->pool, self))
+        return;
+
+    json_auto_t *value = proven ? json_object() : NULL;
+    vpn->proving = true;
+    if (node_shared_set(flows->shared, name, value, NODE_SHARED_PRIVATE, on_proved, vpn,
+                        &failure) != PPN_OK)
+        on_proved(vpn, &failure);
+}
+
 struct node_vpn_relay_state node_vpn_relay_state(const struct node_vpn *vpn)
 {
     struct node_vpn_relay_state state = {.failure.code = PPN_OK};
@@ -391,6 +423,7 @@ static void update(void *context)
                  node_lan_want(&vpn->held, &config.lan);
     node_lan_end(&vpn->held);
     bool relayed = keep_bind(vpn, ready && !is_refused(vpn) ? &config : NULL);
+    keep_proof(vpn);
     vpn_link_admit(vpn->link, holds || relayed);
     keep_polling(vpn);
     sodium_memzero(&config, sizeof(config));
@@ -412,7 +445,7 @@ struct node_vpn *node_vpn_open(const struct node_flows *flows, os_fn *moved, voi
     os_closure_init(&vpn->update, update, vpn);
     os_timer_init(&vpn->retry, flows->pool->loop, changed, vpn);
     os_timer_init(&vpn->poll_devices, flows->pool->loop, poll_devices, vpn);
-    vpn_bind_init(&vpn->bind, flows);
+    vpn_bind_init(&vpn->bind, flows, changed, vpn);
     return vpn;
 }
 

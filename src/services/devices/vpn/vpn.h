@@ -15,7 +15,7 @@
  * Devices can also come through a relay (relay_choice.h). The server binds there, and so do the candidates
  * while it is not alive. The relay grants one bind at a time, as ARP does for the address. If no
  * member in the office is alive, the trusted members in other networks are candidates too. A server
- * that has found no office PC stops binding while another member has found one.
+ * that has found no office PC stops binding while the relay answers a member that has found one.
  *
  * Invariants:
  *   1. Only trusted members have the key, and only they are accepted as the server.
