@@ -148,7 +148,8 @@ static void look_for_exposed(void *context, const struct ppn_publication *intern
                              const struct ppn_node_id *)
 {
     struct exposure *exposure = context;
-    exposure->found |= ppn_publication_exposes(exposure->publication, internal);
+    exposure->found |= ppn_publication_exposes(exposure->publication, internal) &&
+                       node_publication_same_guest(exposure->publication, internal);
 }
 
 /* An internal domain wins over a later publication, because the VM's machine may have stored that

@@ -72,3 +72,25 @@ bool node_publication_check(const struct ppn_hash *network,
     return crypto_sign_verify_detached(publication->signature, bytes.data, bytes.size,
                                        publication->signer.bytes) == 0;
 }
+
+bool node_publication_same_guest(const struct ppn_publication *a, const struct ppn_publication *b)
+{
+    return ppn_request_id_equal(&a->vm, &b->vm) && memcmp(a->ipv6, b->ipv6, sizeof(a->ipv6)) == 0;
+}
+
+void node_publication_keep_internal(struct ppn_vm_config *config,
+                                    const struct ppn_publication *later)
+{
+    uint32_t kept = 0;
+    bool replaced = false;
+    for (uint32_t i = 0; i < config->publication_count; i++) {
+        const struct ppn_publication *known = &config->publications[i];
+        if (ppn_publication_exposes(known, later))
+            replaced |= strcmp(known->domain, later->domain) == 0;
+        else
+            config->publications[kept++] = *known;
+    }
+    if (replaced)
+        config->publications[kept++] = *later;
+    config->publication_count = kept;
+}

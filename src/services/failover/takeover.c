@@ -13,8 +13,10 @@
 #include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
+#include "node/vms/listed_ports.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
+#include "node/vms/publication.h"
 #include "node/vms/rented_offline.h"
 #include "pool/admission/admission.h"
 #include "services/failover/divergence.h"
@@ -306,9 +308,15 @@ static void on_accepted(void *context, const struct ppn_failure *failure)
     continue_takeover(takeover);
 }
 
+static void keep_internal(void *config, const struct ppn_publication *listed,
+                          const struct ppn_node_id *)
+{
+    node_publication_keep_internal(config, listed);
+}
+
 /* A failover must not undo a restriction, but the replica may be older than the last change of the
- * firewall, or come from a rented machine. A sealed VM whose settings change here starts only after
- * its owner has set the firewall again. */
+ * firewall or of a domain, or come from a rented machine. A sealed VM whose firewall changes here
+ * starts only after its owner has set it again. */
 static void keep_restrictions(const struct takeover *takeover, struct ppn_vm_config *config)
 {
     const struct node_flows *flows = takeover->flows;
@@ -321,6 +329,7 @@ static void keep_restrictions(const struct takeover *takeover, struct ppn_vm_con
         if (config->demand.lan && listed.config.demand.vlan != 0)
             config->demand.vlan = listed.config.demand.vlan;
         vm_config_restrict(config, &listed.config.demand.firewall);
+        node_directory_listed_ports(flows->directory, dead, vm_of(takeover), keep_internal, config);
     }
 
     if ((admission_rights_last(flows->pool->log, dead) & PPN_RIGHT_RENTED) != 0 &&
@@ -334,6 +343,7 @@ static void accept_arrival(struct takeover *takeover, struct vm_arrival *arrival
     struct ppn_vm_config config = vm_arrival_record(arrival)->config;
     ownership.assignment = takeover->order.grant.assignment;
     const struct node_pool *pool = takeover->flows->pool;
+    keep_restrictions(takeover, &config);
     if (config.demand.encrypted && is_rented(pool)) {
         node_takeover_ports_wait(takeover->flows, &takeover->order.dead, &config, takeover->task);
         memset(config.demand.cds, 0, sizeof(config.demand.cds)); /* see vm_verify.h */
@@ -342,7 +352,6 @@ static void accept_arrival(struct takeover *takeover, struct vm_arrival *arrival
     }
     if (config.demand.sealed)
         memset(config.demand.cds, 0, sizeof(config.demand.cds));
-    keep_restrictions(takeover, &config);
     vm_arrival_amend(arrival, &config, takeover->order.start);
     vm_arrival_pin(arrival, pool->name);
     takeover->accepting = true;

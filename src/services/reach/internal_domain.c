@@ -12,11 +12,12 @@
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
 #include "node/vms/outbound_lan.h"
+#include "node/vms/publication.h"
 
 static_assert(sizeof((struct api_internal_view){}.caa) == NODE_CAA_RECORD_TEXT);
 
 struct search {
-    const struct ppn_publication *wanted;
+    struct ppn_publication wanted;
     struct internal_domain_facts facts;
 };
 
@@ -25,11 +26,11 @@ static void add_facts(void *context, const struct ppn_publication *known,
 {
     struct search *search = context;
     struct internal_domain_facts *facts = &search->facts;
-    if (!ppn_request_id_equal(&known->vm, &search->wanted->vm))
+    if (!node_publication_same_guest(known, &search->wanted))
         return;
 
     facts->has_internal |= ppn_publication_is_internal(known);
-    if (strcmp(known->domain, search->wanted->domain) == 0 && !facts->is_internal) {
+    if (strcmp(known->domain, search->wanted.domain) == 0 && !facts->is_internal) {
         facts->is_internal = ppn_publication_is_internal(known);
         facts->node = known->node;
     }
@@ -43,7 +44,11 @@ static void add_facts(void *context, const struct ppn_publication *known,
 struct internal_domain_facts internal_domain_facts(const struct node_flows *flows,
                                                    const struct ppn_publication *publication)
 {
-    struct search search = {.wanted = publication};
+    struct search search = {.wanted = *publication};
+    struct node_vm vm;
+    if (ppn_address_is_zero(publication->ipv6) &&
+        node_vm_by_id(flows->directory, &publication->vm, &vm) == PPN_OK)
+        memcpy(search.wanted.ipv6, vm.info.status.address.ipv6, sizeof(search.wanted.ipv6));
     node_publication_each(flows->directory, add_facts, &search);
     return search.facts;
 }

@@ -330,6 +330,21 @@ Test(answered, the_public_machine_reaches_only_the_challenge_port_of_an_internal
     end(&stage);
 }
 
+Test(answered, an_internal_domain_in_the_list_of_another_machine_closes_nothing)
+{
+    static struct stage stage;
+    begin(&stage, SELF);
+    list(&stage, OWN, 7)->vm_port = PPN_PORT_HTTPS;
+    struct ppn_publication *other = list(&stage, RENTED, 7);
+    other->node = other->signer = node_id(RENTED);
+    (void)ppn_text_copy(other->domain, sizeof(other->domain), "shop.ppn");
+    ppn_publication_set_internal(other);
+    update(&stage);
+    cr_assert_eq(answered_count, 1);
+    cr_expect_eq(answered[0].vm_port, PPN_PORT_HTTPS);
+    end(&stage);
+}
+
 static void take_text(void *context, const struct ppn_publication *answer,
                       const struct ppn_failure *failure)
 {

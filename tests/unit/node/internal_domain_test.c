@@ -6,6 +6,7 @@
 #include "lib/base/random.h"
 #include "node/reach/caa.h"
 #include "node/reach/domains_text.h"
+#include "node/vms/publication.h"
 #include "vm/core/vm_internal.h"
 #include "vm/core/vm_report.h"
 #include "vm/json/vm_json.h"
@@ -118,6 +119,25 @@ Test(internal_domain, it_replaces_the_public_domain_on_all_machines)
     cr_assert_eq(record.config.publication_count, 1);
     cr_expect(ppn_publication_is_internal(&record.config.publications[0]));
     cr_expect_eq(vm_unpublish(&record, &public_domain), PPN_OK, "its name is enough");
+}
+
+Test(internal_domain, an_older_config_does_not_make_it_public_again)
+{
+    static struct ppn_vm_config config = {.publication_count = 4};
+    for (uint32_t i = 0; i < config.publication_count; i++)
+        config.publications[i] = public_domain;
+    config.publications[1].node.bytes[0]++;
+    config.publications[2].domain[0] = 'b';
+    config.publications[3] = (struct ppn_publication){.vm = {{1}}, .port = 22, .vm_port = 22};
+
+    node_publication_keep_internal(&config, &public_domain);
+    cr_assert_eq(config.publication_count, 4);
+    for (int round = 0; round < 2; round++) {
+        node_publication_keep_internal(&config, &internal_domain);
+        cr_assert_eq(config.publication_count, 2);
+        cr_expect_eq(config.publications[0].port, 22);
+        cr_expect(ppn_publication_is_internal(&config.publications[1]));
+    }
 }
 
 Test(internal_domain, a_backup_does_not_list_it_among_the_public_ones)

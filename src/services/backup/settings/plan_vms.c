@@ -215,7 +215,8 @@ static void add_publication(const struct plan *plan, const struct match *vm, con
                   vm->name);
     else if (!is_port)
         plan_note(item, PLAN_NO_ADVICE,
-                  "It leads to %s. Update its DNS record if your public address has changed.",
+                  "It leads to %s, and was public at the time of the backup. Update its DNS record "
+                  "if your public address has changed.",
                   vm->name);
     else if (same_node)
         plan_note(item, PLAN_NO_ADVICE, "It is published on %s.", node);
