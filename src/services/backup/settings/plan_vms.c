@@ -185,7 +185,11 @@ static void add_publication(const struct plan *plan, const struct match *vm, con
 {
     struct input_port port;
     bool is_port = input_published_port(input_string(text), &port);
-    char name[2 * PPN_DOMAIN_MAX], internal[PPN_DOMAIN_MAX + 1];
+    char name[2 * PPN_DOMAIN_MAX], internal[PPN_DOMAIN_MAX + 1], later[PPN_PUBLICATION_TEXT];
+
+    (void)snprintf(later, sizeof(later), "%s" PPN_INTERNAL_SUFFIX, text);
+    if (!is_port && json_object_get(json_object_get(plan->source, "later_ports"), later) != NULL)
+        text = later;
     bool is_internal = ppn_internal_domain_parse(text, internal);
     const char *domain = is_internal ? internal : text;
     (void)snprintf(name, sizeof(name), "%s:%s", vm->name, text);

@@ -135,6 +135,23 @@ static void mark_suspects(const struct restore_source *source)
     }
 }
 
+static void collect_later_ports(const struct restore_source *source)
+{
+    json_t *ports = json_object();
+
+    for (size_t i = 0; i < source->later_count && i < source->read_count; i++) {
+        const json_t *record = source->candidates[i].record;
+        struct ppn_failure why;
+        json_auto_t *settings =
+            record != NULL ? settings_record_verify(record, source->log, &why) : NULL;
+        const json_t *vms = json_object_get(settings, "vms");
+
+        for (size_t vm = 0; vm < json_array_size(vms); vm++)
+            (void)json_object_update(ports, json_object_get(json_array_get(vms, vm), "ports"));
+    }
+    (void)ppn_json_put(source->found, "later_ports", ports);
+}
+
 static bool has_read_enough(const struct restore_source *source)
 {
     bool read_all = source->read_count == source->count;
@@ -179,6 +196,7 @@ static void read_next(struct restore_source *source)
     if (has_read_enough(source)) {
         name_backups(source);
         mark_suspects(source);
+        collect_later_ports(source);
         finish(source, NULL);
         return;
     }

@@ -12,8 +12,9 @@
 enum {
     /* the number of backups to read, if one of them has usable settings */
     RESTORE_SOURCE_READS = 8,
-    RESTORE_SOURCE_LATER_READS = 4, /* backups after `until_ms` that are read only for their logs */
-    RESTORE_SOURCE_READS_MAX = 64   /* the limit if no backup has usable settings */
+    /* the newest backups after `until_ms`, which are read only for their logs and published ports */
+    RESTORE_SOURCE_LATER_READS = 4,
+    RESTORE_SOURCE_READS_MAX = 64 /* the limit if no backup has usable settings */
 };
 
 struct restore_source;
