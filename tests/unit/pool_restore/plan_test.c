@@ -7,6 +7,8 @@
 #include "services/backup/restic/restic_repository.h"
 #include "services/backup/settings/plan.h"
 
+#define FILES_ID "01900000-0000-7000-8000-000000000001"
+
 static json_t *office, *items;
 
 static json_t *part(const char *name)
@@ -177,6 +179,52 @@ Test(plan, without_settings_nobody_knows_that_a_vm_was_removed)
     expect("settings", "unavailable");
     expect("port:files:53:53/udp", "ready");
     expect("domain:a.test", "skipped");
+}
+
+static void set_later_ports(const char *vm, const char *text)
+{
+    json_t *files =
+        json_array_get(json_object_get(json_object_get(part("source"), "settings"), "vms"), 0);
+    cr_assert_eq(json_object_update_new(json_object_get(files, "ports"),
+                                        json_pack("{ss ss ss ss ss}", "www.test", "new",
+                                                  "8443:443/tcp", "new", "443:443/tcp", "",
+                                                  "443:443/udp", "new", "2222:22/tcp", "new")),
+                 0);
+    cr_assert(ppn_json_put(part("source"), "later_ports", json_pack("{s{ss}}", vm, text, "old")));
+    make_plan("all");
+}
+
+Test(plan, a_domain_that_became_internal_stays_internal_whichever_vm_had_it)
+{
+    const char *const vms[] = {FILES_ID, "other"};
+    for (size_t i = 0; i < 2; i++) {
+        set_later_ports(vms[i], "shop.test/internal");
+        cr_assert(mentions(expect("domain:shop.test", "ready"), "\"internal\":true"));
+        expect("domain:www.test", "unavailable");
+    }
+}
+
+Test(plan, a_vm_that_got_an_internal_domain_does_not_become_public)
+{
+    const char *const vms[] = {FILES_ID, "files"};
+    for (size_t i = 0; i < 2; i++) {
+        set_later_ports(vms[i], "vault.test/internal");
+        cr_assert(mentions(expect("domain:shop.test", "unavailable"), "internal domain"));
+        expect("port:files:8443:443/tcp", "unavailable");
+        expect("port:files:443:443/tcp", "ready");
+        expect("port:files:443:443/udp", "ready");
+        expect("port:files:2222:22/tcp", "ready");
+    }
+}
+
+Test(plan, other_later_domains_leave_a_vm_public)
+{
+    set_later_ports("other", "vault.test/internal");
+    cr_assert_not(mentions(expect("domain:shop.test", "ready"), "\"internal\""));
+    expect("port:files:8443:443/tcp", "ready");
+
+    set_later_ports(FILES_ID, "vault.test");
+    cr_assert_not(mentions(expect("domain:shop.test", "ready"), "\"internal\""));
 }
 
 Test(plan, sequence_numbers_beat_a_wrong_clock)

@@ -18,7 +18,7 @@
  * 4. A person, device or alert channel that was removed from this pool does not return.
  * 5. An item is ready only if everything that it depends on is in the pool or is ready before it.
  * 6. Settings are untrusted input even when their signature is valid.
- * 7. A domain that a later backup shows as internal does not become public again. */
+ * 7. If a later backup shows an internal domain, neither it nor its VM's web server becomes public again. */
 
 #include <jansson.h>
 
@@ -28,7 +28,7 @@ struct restore_inputs {
     const json_t *request; /* the body of POST /v1/pool-restores */
     /* "place", "backups" (below), "old_pool" (its ID), "settings" (verified, with "secrets" if those
      * are readable), "rejected", which maps the ID of a backup to why its settings were not used, and
-     * "later_ports", whose keys are what was published in backups after the requested time. */
+     * "later_ports", which maps each VM's ID and name to its "ports" in backups after the requested time. */
     const json_t *source;
     const json_t *current;  /* the result of settings_current */
     const json_t *finished; /* the items that are done or have failed; may be NULL */

@@ -110,6 +110,7 @@ void restore_name_backups(json_t *chosen, const json_t *settings, int64_t settin
 
 struct match {
     const char *name;
+    const char *old_id;    /* the ID that it has in the backups */
     const json_t *old;     /* the VM in the old pool's settings, or NULL */
     const json_t *current; /* the VM in this pool; NULL until it is restored */
 };
@@ -179,6 +180,44 @@ static void add_users(const struct plan *plan, const struct match *vm)
     }
 }
 
+/* Whether any VM had this domain as an internal one after the requested time. */
+static bool domain_became_internal(const struct plan *plan, const char *domain)
+{
+    json_t *later = json_object_get(plan->source, "later_ports"), *ports;
+    char text[PPN_PUBLICATION_TEXT];
+    const char *vm;
+
+    (void)snprintf(text, sizeof(text), "%s" PPN_INTERNAL_SUFFIX, domain);
+    json_object_foreach(later, vm, ports)
+    {
+        if (json_object_get(ports, text) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static bool has_internal_domain(const struct plan *plan, json_t *ports)
+{
+    char domain[PPN_DOMAIN_MAX + 1];
+    const char *text;
+    json_t *node;
+
+    json_object_foreach(ports, text, node)
+    {
+        if (ppn_internal_domain_parse(text, domain) || domain_became_internal(plan, text))
+            return true;
+    }
+    return false;
+}
+
+static bool vm_became_internal(const struct plan *plan, const struct match *vm)
+{
+    const json_t *later = json_object_get(plan->source, "later_ports");
+    return has_internal_domain(plan, json_object_get(later, vm->old_id)) ||
+           has_internal_domain(plan, json_object_get(later, vm->name)) ||
+           has_internal_domain(plan, json_object_get(vm->old, "ports"));
+}
+
 /* `text` is from ppn_publication_text. `node` is the machine that listened for it, or "". */
 static void add_publication(const struct plan *plan, const struct match *vm, const char *text,
                             const char *node)
@@ -188,7 +227,7 @@ static void add_publication(const struct plan *plan, const struct match *vm, con
     char name[2 * PPN_DOMAIN_MAX], internal[PPN_DOMAIN_MAX + 1], later[PPN_PUBLICATION_TEXT];
 
     (void)snprintf(later, sizeof(later), "%s" PPN_INTERNAL_SUFFIX, text);
-    if (!is_port && json_object_get(json_object_get(plan->source, "later_ports"), later) != NULL)
+    if (!is_port && domain_became_internal(plan, text))
         text = later;
     bool is_internal = ppn_internal_domain_parse(text, internal);
     const char *domain = is_internal ? internal : text;
@@ -198,6 +237,16 @@ static void add_publication(const struct plan *plan, const struct match *vm, con
         is_port ? plan_add(plan, "port", "Port", name) : plan_add(plan, "domain", "Domain", domain);
     if (json_object_get(json_object_get(vm->current, "ports"), text) != NULL)
         return;
+
+    /* A client chooses the name that it asks for, so any public way to port 443 opens the app. */
+    bool is_public =
+        is_port ? node[0] != '\0' && !port.udp && port.vm_port == PPN_PORT_HTTPS : !is_internal;
+    if (is_public && vm_became_internal(plan, vm)) {
+        plan_unavailable(item, PLAN_NO_ADVICE,
+                         "%s later had an internal domain, and this would make it public.",
+                         vm->name);
+        return;
+    }
 
     /* A machine's own address may be on the internet, so using it needs the owner's confirmation. */
     bool same_node =
@@ -324,7 +373,7 @@ static void restore_vm(const struct plan *plan, json_t *item, const struct match
 static void add_vm(const struct plan *plan, const json_t *backup)
 {
     const char *id = ppn_json_text(backup, "vm"), *name = ppn_json_text(backup, "name");
-    struct match vm = {name, plan_find(plan->old, "vms", "id", id),
+    struct match vm = {name, id, plan_find(plan->old, "vms", "id", id),
                        plan_find(plan->current, "vms", "id", id)};
 
     /* If the VM with this ID is in this pool, it has been backed up again since it was restored. */
@@ -353,8 +402,9 @@ static void add_vm(const struct plan *plan, const json_t *backup)
 static void add_vm_without_backup(const struct plan *plan, const json_t *old)
 {
     const char *name = ppn_json_text(old, "name");
-    const struct match vm = {name, old, plan_find(plan->current, "vms", "name", name)};
-    if (plan_find(plan->source, "backups", "vm", ppn_json_text(old, "id")) != NULL)
+    const struct match vm = {name, ppn_json_text(old, "id"), old,
+                             plan_find(plan->current, "vms", "name", name)};
+    if (plan_find(plan->source, "backups", "vm", vm.old_id) != NULL)
         return;
 
     json_t *item = plan_add(plan, "vm", "VM", name);

@@ -135,6 +135,13 @@ static void mark_suspects(const struct restore_source *source)
     }
 }
 
+static void add_later_ports(json_t *by_vm, const char *key, const json_t *vm)
+{
+    if (json_object_get(by_vm, key) == NULL)
+        (void)ppn_json_put(by_vm, key, json_object());
+    (void)json_object_update(json_object_get(by_vm, key), json_object_get(vm, "ports"));
+}
+
 static void collect_later_ports(const struct restore_source *source)
 {
     json_t *ports = json_object();
@@ -146,8 +153,12 @@ static void collect_later_ports(const struct restore_source *source)
             record != NULL ? settings_record_verify(record, source->log, &why) : NULL;
         const json_t *vms = json_object_get(settings, "vms");
 
-        for (size_t vm = 0; vm < json_array_size(vms); vm++)
-            (void)json_object_update(ports, json_object_get(json_array_get(vms, vm), "ports"));
+        /* A VM keeps its ID when it is renamed, and its name when it is restored. */
+        for (size_t at = 0; at < json_array_size(vms); at++) {
+            const json_t *vm = json_array_get(vms, at);
+            add_later_ports(ports, ppn_json_text(vm, "id"), vm);
+            add_later_ports(ports, ppn_json_text(vm, "name"), vm);
+        }
     }
     (void)ppn_json_put(source->found, "later_ports", ports);
 }
