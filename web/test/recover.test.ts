@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Backup, RestoreItem, Snapshot, Vm } from "../src/api/schema.ts";
-import { outcome } from "../src/screens/backups/outcome.ts";
+import { outcome, unpublishedText } from "../src/screens/backups/outcome.ts";
 import { byDay, dayTitle, type Moment, shortened } from "../src/screens/recover/moments.ts";
 import {
   backupMoments,
@@ -122,4 +122,9 @@ test("a restore has succeeded only if no VM is missing", () => {
   });
   assert.equal(outcome([...items, item("vm", "unavailable")], false).title, "The restore finished, but 1 VM is missing.");
   assert.equal(outcome([item("vpn", "failed")], true).tone, "bad");
+});
+
+test("a restored VM's old domains are called public or internal", () => {
+  assert.match(unpublishedText("vault.test/internal", "web"), /published the internal domain vault\.test\. Nothing is published for web/);
+  assert.match(unpublishedText("8080:80/tcp shop.test", "web"), /published port 8080:80\/tcp and the public domain shop\.test\./);
 });

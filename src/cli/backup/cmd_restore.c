@@ -113,9 +113,14 @@ static void publish_again(const struct restore *restore, const json_t *result, b
                        domain || is_internal ? "--domain " : "", is_internal ? internal : port,
                        is_internal ? " --internal" : "");
         cli_clean(advice);
-        if (!alone || skipped || domain || restore->cli->json ||
-            !(is_internal || cli_publish_parse(port, body)) ||
-            cli_publish(restore->cli, name, json_incref(body), false) != CLI_OK)
+        if (domain)
+            (void)fprintf(stderr,
+                          "This domain was public at the time of the backup. Add --internal to "
+                          "keep it off the internet: %s\n",
+                          advice);
+        else if (!alone || skipped || restore->cli->json ||
+                 !(is_internal || cli_publish_parse(port, body)) ||
+                 cli_publish(restore->cli, name, json_incref(body), false) != CLI_OK)
             (void)fprintf(stderr, "To publish it like the original: %s\n", advice);
         json_decref(body);
     }

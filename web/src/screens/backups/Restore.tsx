@@ -16,6 +16,7 @@ import { LanOverride } from "../shared/LanFields.tsx";
 import { checkedName, freeName } from "../shared/names.ts";
 import { ThinOverride } from "../shared/ThinDisk.tsx";
 import { Gaps } from "./Gaps.tsx";
+import { unpublishedText } from "./outcome.ts";
 import type { Damage } from "./verification.ts";
 
 interface Props {
@@ -118,8 +119,7 @@ export function Restore({ destination, backup, others, children, onClose }: Prop
     const network = form.noInternet ? { no_internet: true, lan: false } : lan && lanChanges({}, lan);
     const options = { stopped: !form.start, thin, unique: form.sameMac ? undefined : true, ...network };
     const { result } = await run("/v1/restores", { backup: backup?.id, place: destination.key, name, ...options });
-    if (typeof result?.old_ports === "string")
-      toast(`The original VM published ${result.old_ports}. Nothing is published for the restored VM.`);
+    if (typeof result?.old_ports === "string") toast({ warning: unpublishedText(result.old_ports, name) });
     for (const { code, text } of result?.warnings ?? []) toast({ warning: lostAccessText(code, name) ?? text });
     return leadTo(name, result?.damage);
   };

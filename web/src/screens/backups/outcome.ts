@@ -1,4 +1,4 @@
-// Sums up the restore of a whole pool. Pure.
+// Sums up a restore. Pure.
 import type { RestoreItem } from "../../api/schema.ts";
 import { count, list } from "../../lib/format.ts";
 import type { Tone } from "../../lib/states.ts";
@@ -19,4 +19,16 @@ export function outcome(items: readonly RestoreItem[], failed: boolean): { tone:
   if (failed) return { tone: "bad", title: "The restore is incomplete.", text };
   if (vms(left) > 0) return { tone: "warn", title: `The restore finished, but ${count(vms(left), "VM is", "VMs are")} missing.`, text };
   return { tone: "good", title: "The restore succeeded.", text };
+}
+
+function publicationText(text: string): string {
+  const [name = "", kind] = text.split("/");
+  if (kind === "internal") return `the internal domain ${name}`;
+  return kind === undefined ? `the public domain ${name}` : `port ${text}`;
+}
+
+/** Explains the "old_ports" of a restored VM, which the web UI does not publish again. */
+export function unpublishedText(oldPorts: string, name: string): string {
+  const before = `At the time of the backup, the original VM published ${list(oldPorts.split(" ").map(publicationText))}.`;
+  return `${before} Nothing is published for ${name}. You can publish it under Address on its page.`;
 }
