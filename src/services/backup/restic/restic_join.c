@@ -344,9 +344,11 @@ static void check_snapshot(struct restic_join *join, const char *id)
     struct restic_job quiet = *job;
     (void)!restic_child_run(&quiet, &(struct restic_call){forget, RESTIC_LONG, false, 0}, NULL);
     if (restic_reader_ok(reader))
-        (void)ppn_fail(&job->failure, PPN_ERROR_CONFLICT,
-                       "another program pruned %s during the backup; try again",
-                       job->repo.location.text);
+        (void)ppn_fail(
+            &job->failure, PPN_ERROR_CONFLICT,
+            "part of the new backup cannot be read back from %s, because the read failed "
+            "or another program pruned it; try again",
+            job->repo.location.text);
 }
 
 static void store_snapshot(struct restic_join *join, json_t *snapshot,
