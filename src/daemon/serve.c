@@ -5,12 +5,12 @@
 #include <stdlib.h>
 
 #include "api/api_server.h"
-#include "services/history/history_requests.h"
+#include "lib/os/os_space.h"
+#include "lib/os/os_stream.h"
 #include "node/api/sealed.h"
 #include "node/pool/flows.h"
 #include "node/pool/pool.h"
-#include "lib/os/os_stream.h"
-#include "lib/os/os_space.h"
+#include "services/history/history_requests.h"
 
 struct node_serve {
     const struct node_flows *flows;

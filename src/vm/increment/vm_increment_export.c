@@ -31,7 +31,7 @@ enum { BASE_DEPTH = 3 };
 enum { PING_MS = 250, PING_MAX_S = 8 };
 /* A snapshot-access node takes a request for each 64 KiB, even of zeros. After a guest has trimmed its
  * free space, a round through that node could therefore take many minutes. */
-constexpr uint64_t TRIMMED_ROUND_BYTES_MAX = UINT64_C(16) << 30;
+#define TRIMMED_ROUND_BYTES_MAX (UINT64_C(16) << 30)
 
 static int open_folder(const struct vm_script *script)
 {

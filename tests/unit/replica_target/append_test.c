@@ -272,13 +272,13 @@ static bool commit_ran_out_of_space;
 /* `check` compares all checksums of so small a disk, but tolerates leaked clusters. */
 static void must_be_complete(void)
 {
+    static const char check[] =
+        "qemu-img check --output=json \"$0\" | jq -e -n --argjson max $1 "
+        "'input | .\"check-errors\" == 0 and .corruptions == null and .leaks <= $max' >/dev/null";
+
     replica()->facts.scrubbed_unix_ms = 0;
     replica_is_true();
-    CHECK(RUN(
-        "sh", "-c",
-        "qemu-img check --output=json \"$0\" | jq -e -n --argjson max $1 "
-        "'input | .\"check-errors\" == 0 and .corruptions == null and .leaks <= $max' >/dev/null",
-        replica_file("disk.qcow2"), commit_ran_out_of_space ? "4" : "0"));
+    CHECK(RUN("sh", "-c", check, replica_file("disk.qcow2"), commit_ran_out_of_space ? "4" : "0"));
 }
 
 /* ---- without faults ---- */
